@@ -3,7 +3,7 @@
  * of a replay and the archiver's memory. The method is described in docs/internals/performance-method.md.
  */
 import { join } from 'node:path';
-import type { Access } from '#backup/catalog/task.ts';
+import type { Access } from '#protocol/backup/task.ts';
 import type { Load, LoadResult } from '#bench/load/generator.ts';
 import { runLoad } from '#bench/load/run.ts';
 import { formatNumber, mebibytes, ratio, table } from '#bench/measure/markdown.ts';

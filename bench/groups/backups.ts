@@ -4,7 +4,7 @@
  */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Access, ClusterAccess, Task } from '#backup/catalog/task.ts';
+import type { Access, ClusterAccess, Task } from '#protocol/backup/task.ts';
 import { fill, runLoad } from '#bench/load/run.ts';
 import { formatNumber, mebibytes, table } from '#bench/measure/markdown.ts';
 import { untilQuiet } from '#bench/measure/until.ts';

@@ -11,7 +11,7 @@ import { prepareLoginStorm, runLoad } from '#bench/load/run.ts';
 import { formatNumber, table } from '#bench/measure/markdown.ts';
 import { median } from '#bench/measure/median.ts';
 import { holdfast } from '#bench/servers/holdfast.ts';
-import { SUBJECT, TestIssuer } from '#node/auth/testing/issuer.ts';
+import { SUBJECT, TestIssuer } from '#protocol/auth/testing/issuer.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
 
 const CLIENTS = 200;

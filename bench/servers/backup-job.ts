@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { Report, Task } from '#backup/catalog/task.ts';
+import type { Report, Task } from '#protocol/backup/task.ts';
 import { BACKUP_MAIN } from '#local/programs.ts';
 
 const POLL_MS = 100;

@@ -4,7 +4,7 @@ import type { TokenTrust, UserSetting } from '#admin-client/wire.ts';
 import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
 import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
-import type { Options } from '#node/config/options.ts';
+import type { Options } from '#protocol/config/options.ts';
 import { Network, routeThroughProxies } from '../../test/crash/network.ts';
 import type { ReplicatedServer, Server, ServerKind } from './server.ts';
 

@@ -3,7 +3,7 @@ import { firstTermOf } from '#base/generation.ts';
 import { encodeFrames, positionOf } from '#node/feed/frames.ts';
 import type { Page } from '#node/feed/page.ts';
 import { ORIGIN, type Position } from '#node/feed/position.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import { NodeClientError } from './errors.ts';
 import { FeedReader } from './feed-reader.ts';
 import type { FeedMember } from './feed-sources.ts';

@@ -1,7 +1,7 @@
 /**
  * Finds spec fields that are accepted but have no effect, because another field overrides them or they need
  * `backups` or automatic snapshots. `status.inactiveFields` lists them, so that users do not rely on them by mistake.
- * `#node/config/parameters.ts` handles parameters.
+ * `#protocol/config/parameters.ts` handles parameters.
  */
 import { hasLocation } from './backups.ts';
 import type { MemoryClusterSpec } from './memorycluster.ts';

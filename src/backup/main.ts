@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
-import type { Report, Task } from './catalog/task.ts';
+import type { Report, Task } from '#protocol/backup/task.ts';
 import { run } from './job/run-task.ts';
 
 /** Kubernetes reads a container's termination message from this file. */

@@ -1,5 +1,5 @@
 /** Declares and reads the flags of point-in-time recovery, which Kubernetes and local mode share. */
-import type { RecoveryTarget } from '#backup/catalog/archive-tasks.ts';
+import type { RecoveryTarget } from '#protocol/backup/archive-tasks.ts';
 import {
   ALL_TIME,
   DEFAULT_HISTORY_LIMIT,

@@ -5,7 +5,7 @@
 import { resolve } from 'node:path';
 import { shellWord } from '#base/shell-word.ts';
 import type { LocalCluster } from '#local/cluster.ts';
-import { DEFAULT_USER } from '#node/acl/users.ts';
+import { DEFAULT_USER } from '#protocol/acl/users.ts';
 
 /** Logs in as `default` if that user is enabled, and otherwise as the first enabled user. */
 export function redisCli({

@@ -1,6 +1,6 @@
 /** Formats the events and addresses of a local cluster for the terminal, and handles Ctrl-C. */
-import { totalsOf } from '#backup/catalog/manifest.ts';
-import type { ListedBackup } from '#backup/catalog/task.ts';
+import { totalsOf } from '#protocol/backup/manifest.ts';
+import type { ListedBackup } from '#protocol/backup/task.ts';
 import type { ClusterEvent, LocalCluster } from '#local/cluster.ts';
 import { LOOPBACK, portsOf } from '#local/ports.ts';
 import { size } from '#management/model/units.ts';

@@ -14,8 +14,8 @@ import type {
   Settings,
   UserSetting,
 } from '#admin-client/wire.ts';
-import type { ClusterAccess, ShardAccess } from '#backup/catalog/task.ts';
-import type { Options } from '#node/config/options.ts';
+import type { ClusterAccess, ShardAccess } from '#protocol/backup/task.ts';
+import type { Options } from '#protocol/config/options.ts';
 import { type Member, shardNames } from '#operator/topology/members.ts';
 import { type Primary, primaryOf, type ShardView } from '#operator/topology/shard.ts';
 import { decideClusterMode } from '#operator/topology/shard-count.ts';

@@ -10,12 +10,16 @@ import type { MemoryCluster, User } from '#api/kinds.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { isBuiltInParameterGroup } from '#api/parameter-group.ts';
 import { tokenSubjects } from '#api/user.ts';
-import { isAccessError, parseAccessString } from '#node/acl/access-string.ts';
-import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
-import { sha256 } from '#node/acl/sha256.ts';
-import { DEFAULT_USER } from '#node/acl/users.ts';
-import { optionName } from '#node/config/arguments.ts';
-import { checkParameters, inactiveParameters, PARAMETER_KEYS } from '#node/config/parameters.ts';
+import { isAccessError, parseAccessString } from '#protocol/acl/access-string.ts';
+import { REDIS_CATALOG } from '#protocol/acl/redis-commands.ts';
+import { sha256 } from '#protocol/acl/sha256.ts';
+import { DEFAULT_USER } from '#protocol/acl/users.ts';
+import { optionName } from '#protocol/config/arguments.ts';
+import {
+  checkParameters,
+  inactiveParameters,
+  PARAMETER_KEYS,
+} from '#protocol/config/parameters.ts';
 import { pairProblem } from '#operator/pki/inspect.ts';
 import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
 import { dataResources, logResources } from '#operator/resources/memory.ts';

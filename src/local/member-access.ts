@@ -1,7 +1,7 @@
 /**
  * Reads the member addresses that a backup job needs from a local cluster's files, so that it works from any process.
  */
-import type { BackupTask, CheckTask, ShardAccess } from '#backup/catalog/task.ts';
+import type { BackupTask, CheckTask, ShardAccess } from '#protocol/backup/task.ts';
 import { parseMemberName, shardNames } from '#operator/topology/members.ts';
 import { equalSlotRanges } from '#operator/topology/slots.ts';
 import { type ClusterFiles, readJson } from './files.ts';

@@ -5,7 +5,7 @@
 import { fileURLToPath } from 'node:url';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { invariant } from '#base/invariant.ts';
-import type { Options } from '#node/config/options.ts';
+import type { Options } from '#protocol/config/options.ts';
 import { nodeOptions } from '#operator/resources/member.ts';
 import {
   dataResources,

@@ -8,7 +8,7 @@ import { NodeClientError } from '#admin-client/errors.ts';
 import type { PeerHint, Settings, TokenTrust } from '#admin-client/wire.ts';
 import { unreachable } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { effectiveParameters } from '#node/config/parameters.ts';
+import { effectiveParameters } from '#protocol/config/parameters.ts';
 import { withLogRetention } from '#operator/topology/archiving.ts';
 import { countSlots } from '#operator/topology/balance.ts';
 import { isSeeding } from '#operator/topology/following/seeding.ts';

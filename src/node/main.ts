@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { type Logger, pino } from 'pino';
 import { printableLines } from '#base/printable.ts';
-import { parseArguments, renderHelp } from '#node/config/arguments.ts';
+import { parseArguments, renderHelp } from '#protocol/config/arguments.ts';
 import { raiseInliningLimits } from './server/compiler-tuning.ts';
 import { containerBytes } from './server/gc-monitor.ts';
 import { Node } from './server/node.ts';

@@ -3,8 +3,8 @@
  * Holdfast does not implement. Users with the same rules must be displayed identically and have the same permissions.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ACL_CATEGORIES, MODULE_CATEGORIES } from '#node/acl/categories.ts';
-import { MODULE_COMMANDS, REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
+import { ACL_CATEGORIES, MODULE_CATEGORIES } from '#protocol/acl/categories.ts';
+import { MODULE_COMMANDS, REDIS_COMMANDS } from '#protocol/acl/redis-commands.ts';
 import { OPEN_USER, request, TestHost } from '#node/session/testing/host.ts';
 import { ORACLES, type OracleName } from './oracles.ts';
 import { RedisConnection, type RedisServer, startRedis } from './redis-server.ts';

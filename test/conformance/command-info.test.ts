@@ -4,7 +4,7 @@
  * fails.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { MODULE_COMMANDS } from '#node/acl/redis-commands.ts';
+import { MODULE_COMMANDS } from '#protocol/acl/redis-commands.ts';
 import { CommandIndex } from '#node/commands/command-index.ts';
 import { COMMANDS } from '#node/commands/table.ts';
 import { TestHost } from '#node/session/testing/host.ts';

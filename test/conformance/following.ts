@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
 import { expect, onTestFinished } from 'vitest';
-import type { ClusterAccess } from '#backup/catalog/task.ts';
+import type { ClusterAccess } from '#protocol/backup/task.ts';
 import { type Endpoint, urlEndpoint } from '#copy/client/endpoint.ts';
 import { compareEndpoints } from '#copy/compare.ts';
 import { LocalCluster } from '#local/cluster.ts';
@@ -16,8 +16,8 @@ import {
   FENCE_TOKEN_PREFIX,
   type RedisSourceConfig,
   type ReplicatorConfig,
-} from '#replicator/protocol/config.ts';
-import type { CutoverResult, ReplicatorStatus, StopReason } from '#replicator/protocol/status.ts';
+} from '#protocol/replicator/config.ts';
+import type { CutoverResult, ReplicatorStatus, StopReason } from '#protocol/replicator/status.ts';
 import { RedisSource } from '#replicator/redis/source.ts';
 import { ReplicatorService } from '#replicator/runtime/service.ts';
 import { readOptional } from '#replicator/spool/files.ts';

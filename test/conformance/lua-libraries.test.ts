@@ -7,7 +7,7 @@ import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { LuaEngine, type LuaHost } from '#node/lua/engine.ts';
 import { luaProgram } from '#node/lua/testing/program.ts';
-import { Arguments } from '#node/resp/arguments.ts';
+import { Arguments } from '#protocol/resp/arguments.ts';
 import { RedisConnection, type RedisServer, startRedis } from './redis-server.ts';
 
 const CALLBACK = 'function() return 1 end';

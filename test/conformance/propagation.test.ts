@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
-import { RequestDecoder } from '#node/resp/decoder.ts';
+import { RequestDecoder } from '#protocol/resp/decoder.ts';
 import { commands, Target } from '../sim/following/target.ts';
 import { hasServer } from './oracles.ts';
 import { startStandalone } from './redis-server.ts';

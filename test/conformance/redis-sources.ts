@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { vi } from 'vitest';
 import { issue, makeCa, writeTls } from '#node/net/testing/certificates.ts';
-import type { RedisSourceConfig } from '#replicator/protocol/config.ts';
+import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { ServerName } from './oracles.ts';
 import { launch, RedisConnection } from './redis-server.ts';
 

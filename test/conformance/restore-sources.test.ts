@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import type { CheckTask } from '#backup/catalog/task.ts';
+import type { CheckTask } from '#protocol/backup/task.ts';
 import { Resharder } from '#backup/convert/reshard.ts';
 import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { type Content, openContent } from '#backup/job/restore-source.ts';

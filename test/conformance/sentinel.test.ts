@@ -1,6 +1,6 @@
 /** Sends the same requests to Holdfast's Sentinel port and to a real Sentinel, and compares the replies. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
+import type { ShardDescriptor } from '#protocol/slots/descriptor.ts';
 import { testTransport } from '#node/io/testing/paths.ts';
 import { ClientListener } from '#node/net/clients.ts';
 import { Sentinel } from '#node/sentinel/sentinel.ts';

@@ -5,8 +5,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { latin1, utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
-import { sha256 } from '#node/acl/sha256.ts';
-import type { UserDefinition } from '#node/acl/users.ts';
+import { sha256 } from '#protocol/acl/sha256.ts';
+import type { UserDefinition } from '#protocol/acl/users.ts';
 import { OPEN_USER, request, type TestClient, TestHost } from '#node/session/testing/host.ts';
 import { readPlain, textOf } from './plain-reply.ts';
 import { RedisConnection, type RedisServer, startRedis } from './redis-server.ts';

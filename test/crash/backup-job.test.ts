@@ -16,7 +16,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, expect, test } from 'vitest';
-import type { Access, BackupTask, Report, Task } from '#backup/catalog/task.ts';
+import type { Access, BackupTask, Report, Task } from '#protocol/backup/task.ts';
 import { run } from '#backup/job/run-task.ts';
 import { Prng } from '#base/prng.ts';
 import { BACKUP_MAIN } from '#local/programs.ts';

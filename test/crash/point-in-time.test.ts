@@ -19,8 +19,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { slotCoverageError } from '#backup/catalog/manifest.ts';
-import type { Access } from '#backup/catalog/task.ts';
+import { slotCoverageError } from '#protocol/backup/manifest.ts';
+import type { Access } from '#protocol/backup/task.ts';
 import { folderAt, lastReport } from '#backup/job/testing/made-backup.ts';
 import { locationAt, setAwsEnvironment, TEST_KEYS } from '#backup/store/testing/s3-access.ts';
 import { S3Server, VERSITY } from '#backup/store/testing/s3-server.ts';

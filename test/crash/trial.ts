@@ -9,7 +9,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
-import type { Options } from '#node/config/options.ts';
+import type { Options } from '#protocol/config/options.ts';
 import { Ledger } from './ledger.ts';
 import { Load } from './load.ts';
 

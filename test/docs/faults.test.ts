@@ -51,7 +51,7 @@ test('every quoted text comes from Holdfast or from Kubernetes', () => {
     'local',
     'management',
     'operator',
-    'node/resp',
+    'protocol/resp',
   ]
     .map((name) => `src/${name}`)
     .flatMap((folder) =>

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { parseQuantity } from '#api/schema/quantity.ts';
-import { isAccessError, parseAccessString } from '#node/acl/access-string.ts';
-import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
+import { isAccessError, parseAccessString } from '#protocol/acl/access-string.ts';
+import { REDIS_CATALOG } from '#protocol/acl/redis-commands.ts';
 import { planMemory } from '#operator/resources/memory.ts';
 import { blockOf } from './excerpts.ts';
 import { PAGES } from './pages.ts';

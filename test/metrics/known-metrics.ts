@@ -1,6 +1,6 @@
 /** Lists the Prometheus names of the metrics of all programs, for checking expressions. */
 import { ArchiverMetrics } from '#backup/archiver/metrics.ts';
-import { METRICS, type MetricKey } from '#node/admin/metrics/metrics.ts';
+import { METRICS, type MetricKey } from '#monitoring/metrics/metrics.ts';
 import { metricName } from '#node/admin/metrics/registry.ts';
 import { METRICS as OPERATOR_METRICS, METRIC_PREFIX } from '#operator/runtime/metrics.ts';
 import { replicatorMetrics } from '#replicator/runtime/metrics.ts';

@@ -3,7 +3,7 @@
  */
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Access, Report } from '#backup/catalog/task.ts';
+import type { Access, Report } from '#protocol/backup/task.ts';
 import { run } from '#backup/job/run-task.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';

@@ -12,7 +12,7 @@ import { createInterface } from 'node:readline';
 import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';
 import { NODE_MAIN } from '#local/programs.ts';
-import { FORMAT_LEVEL } from '#node/raft/entry.ts';
+import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import { unpack } from './unpack.ts';
 
 /** The offset of the version in the file that stores the term and vote. */

@@ -5,7 +5,7 @@
  */
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Access } from '#backup/catalog/task.ts';
+import type { Access } from '#protocol/backup/task.ts';
 import { run } from '#backup/job/run-task.ts';
 import { folderAt, lastReport } from '#backup/job/testing/made-backup.ts';
 import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';

@@ -3,7 +3,7 @@
  * covers the rules of the Raft core (src/node/raft/SPEC.md) and the write path rules that need no client. A broken rule
  * ends the run.
  */
-import { levelOf } from '#node/raft/entry.ts';
+import { levelOf } from '#protocol/log/entry.ts';
 import { majorityOf } from '#node/raft/leader/quorum.ts';
 import type { Message } from '#node/raft/message.ts';
 import type { Raft } from '#node/raft/raft.ts';

@@ -5,7 +5,7 @@
 import type { Mutant } from './mutants.ts';
 
 const SLOT_EXPORT = 'src/node/migration/slot-export.ts';
-const LEDGER = 'src/node/migration/ledger.ts';
+const LEDGER = 'src/protocol/slots/ledger.ts';
 const MIGRATIONS = 'src/node/migration/migrations.ts';
 const SLOT_IMPORTS = 'src/node/migration/slot-imports.ts';
 

@@ -2,7 +2,7 @@
  * Triggers a fault exactly when a given Raft message is sent, or when a member starts to serve. A fault arms a trigger,
  * and its action runs once, at the next matching event.
  */
-import { ENTRY_CONFIG } from '#node/raft/entry.ts';
+import { ENTRY_CONFIG } from '#protocol/log/entry.ts';
 import type { Message } from '#node/raft/message.ts';
 import type { SimMember } from './parts/member.ts';
 import type { SimShard } from './parts/shard.ts';

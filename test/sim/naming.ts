@@ -1,5 +1,5 @@
 /** Creates the memberIds and gossip descriptors of simulated members. */
-import type { MemberDescriptor } from '#node/cluster/descriptor.ts';
+import type { MemberDescriptor } from '#protocol/slots/descriptor.ts';
 import type { SimMember } from './parts/member.ts';
 
 /** 16 hexadecimal digits for the n-th member. */

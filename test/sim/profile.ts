@@ -3,7 +3,7 @@
  * run may use only a subset of the fault kinds, so that runs differ.
  */
 import type { Prng } from '#base/prng.ts';
-import { FORMAT_LEVEL } from '#node/raft/entry.ts';
+import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import type { MemberLimits } from '#node/shard/options.ts';
 import type { WorkloadOptions } from './clients/workload.ts';
 import type { Kind } from './parts/member.ts';

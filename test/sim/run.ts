@@ -4,7 +4,7 @@
  */
 import { Prng } from '#base/prng.ts';
 import { decodeMessage, MemberIds } from '#node/raft/codec.ts';
-import { FORMAT_LEVEL } from '#node/raft/entry.ts';
+import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import { rule } from '#node/raft/testing/rules.ts';
 import { PEER_FRAME_COMMIT, PEER_FRAME_RAFT } from '#node/shard/ports.ts';
 import { Checks } from './checks.ts';

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { MAX_STORED_SCRIPT_BYTES, MAX_STORED_SCRIPTS } from '#node/keyspace/stored-scripts.ts';
-import { FORMAT_LEVEL } from '#node/raft/entry.ts';
+import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import { ask, pass } from './clients/ask.ts';
 import { ClusterClient } from './migration/movers.ts';
 import { SimCluster } from './parts/cluster.ts';

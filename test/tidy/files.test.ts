@@ -7,7 +7,7 @@ import { generatedFiles as alertFiles } from '#monitoring/alerts/generate.ts';
 import { DASHBOARDS } from '#monitoring/dashboards/all.ts';
 import { renderDashboard } from '#monitoring/dashboards/render.ts';
 import { renderMetrics } from '#node/admin/metrics/registry.ts';
-import { renderOptions } from '#node/config/arguments.ts';
+import { renderOptions } from '#protocol/config/arguments.ts';
 import { renderMetrics as renderOperatorMetrics } from '#operator/runtime/metrics.ts';
 import { renderReplicatorMetrics } from '#replicator/runtime/generate.ts';
 import { REPOSITORY_FILES, ROOT } from '../tiers/test-files.ts';

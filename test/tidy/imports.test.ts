@@ -6,6 +6,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { expect, test } from 'vitest';
 import { MODULES } from './modules.ts';
+import { NODE_MODULES } from './node-modules.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 
@@ -13,7 +14,7 @@ const root = join(import.meta.dirname, '..', '..');
 const GENERATORS = new Set([
   'src/monitoring/alerts/generate.ts',
   'src/api/generate.ts',
-  'src/node/config/generate.ts',
+  'src/protocol/config/generate.ts',
   'src/monitoring/dashboards/generate.ts',
 ]);
 
@@ -78,7 +79,7 @@ test('the import finder sees an import in every form', () => {
 
 function moduleOf(file: string): string | null {
   const parts = file.split(sep);
-  for (const length of [3, 2]) {
+  for (const length of [4, 3, 2]) {
     const module = parts.slice(0, length).join('/');
     if (module in MODULES) return module;
   }
@@ -91,11 +92,14 @@ function matches(specifier: string, allowed: string): boolean {
   return specifier === allowed || specifier.startsWith(`${allowed}/`);
 }
 
-/** Tests of a pure module may use other pure modules on the same side: the node, or the control plane. */
+/**
+ * Tests of a pure module may use other pure modules on the same side: the member with its libraries, or the control
+ * plane.
+ */
 function isPureModuleOfSameSide(specifier: string, module: string): boolean {
   const other = moduleOf(`src/${specifier.slice(1)}`);
   if (other === null || !MODULES[other].pure) return false;
-  return other.startsWith('src/node/') === module.startsWith('src/node/');
+  return other in NODE_MODULES === module in NODE_MODULES;
 }
 
 function isTest(file: string): boolean {

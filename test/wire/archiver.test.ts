@@ -11,15 +11,15 @@ import { Archive } from '#backup/archive/archive.ts';
 import { lastRanges } from '#backup/archive/listing.ts';
 import { loadTimeline } from '#backup/archive/load.ts';
 import { RangeBuilder } from '#backup/archive/range-builder.ts';
-import type { ArchiverConfig, ArchiverStatus } from '#backup/catalog/archiver.ts';
-import { copyName } from '#backup/catalog/names.ts';
+import type { ArchiverConfig, ArchiverStatus } from '#protocol/backup/archiver.ts';
+import { copyName } from '#protocol/backup/names.ts';
 import { folderAt, lastReport } from '#backup/job/testing/made-backup.ts';
 import { openStore } from '#backup/store/open.ts';
 import { baseName, rangeName } from '#backup/timeline/names.ts';
 import { historiesAt } from '#backup/timeline/windows.ts';
 import { ARCHIVER_MAIN } from '#local/programs.ts';
 import { encodeFrames } from '#node/feed/frames.ts';
-import { ENTRY_NOOP } from '#node/raft/entry.ts';
+import { ENTRY_NOOP } from '#protocol/log/entry.ts';
 import { clusterForTests } from './cluster.ts';
 
 vi.setConfig({ testTimeout: 60_000 });

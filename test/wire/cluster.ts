@@ -6,7 +6,7 @@ import { afterAll, beforeAll } from 'vitest';
 import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
-import type { Options } from '#node/config/options.ts';
+import type { Options } from '#protocol/config/options.ts';
 
 /** The user that test applications log in as, if the cluster has users. */
 export const APP = { username: 'app', password: 'app-password-0123456789' };

@@ -12,7 +12,7 @@ import { afterEach, expect, test } from 'vitest';
 import { LocalCluster, type LocalMember } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
-import type { Options } from '#node/config/options.ts';
+import type { Options } from '#protocol/config/options.ts';
 
 const MANIFEST = `
 apiVersion: holdfast.dev/v1alpha1

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster } from 'ioredis';
 import { afterAll, expect, test } from 'vitest';
-import type { Access, ClusterAccess, Report, Task } from '#backup/catalog/task.ts';
+import type { Access, ClusterAccess, Report, Task } from '#protocol/backup/task.ts';
 import { run } from '#backup/job/run-task.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';

@@ -12,8 +12,8 @@ import { METRIC_HISTORY_PATH, type MetricHistory } from '#base/metric-history.ts
 import type { LocalMember } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
-import { CLOUDWATCH_UNITS } from '#node/admin/metrics/cloudwatch.ts';
-import { TestIssuer } from '#node/auth/testing/issuer.ts';
+import { CLOUDWATCH_UNITS } from '#monitoring/metrics/cloudwatch.ts';
+import { TestIssuer } from '#protocol/auth/testing/issuer.ts';
 import { blockOf } from '../docs/excerpts.ts';
 import { clusterForTests } from './cluster.ts';
 import { encode, RawClient } from './raw-client.ts';

@@ -1,5 +1,5 @@
 /** Renders the command reference from the command table. */
-import { REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
+import { REDIS_COMMANDS } from '#protocol/acl/redis-commands.ts';
 import { type CommandEntry, CommandIndex } from '#node/commands/command-index.ts';
 import type { ArgumentDoc, CommandGroup } from '#node/commands/spec.ts';
 import { admittedCommands } from '#node/commands/table.ts';

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { KINDS } from '#api/kinds.ts';
-import { REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
+import { REDIS_COMMANDS } from '#protocol/acl/redis-commands.ts';
 import { ROUTES } from '#node/admin/routes.ts';
 import { admittedCommands } from '#node/commands/table.ts';
 import { renderAdminApi } from './admin-api.ts';

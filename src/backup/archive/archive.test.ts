@@ -25,8 +25,8 @@ import {
   KIND_MIGRATION,
 } from '#node/feed/payload.ts';
 import { ORIGIN } from '#node/feed/position.ts';
-import { encodeMigrationEntry } from '#node/migration/entries.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import { encodeMigrationEntry } from '#protocol/slots/entries.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import { Archive } from './archive.ts';
 import { findCheckpoint } from './binding.ts';
 import { lastRanges } from './listing.ts';

@@ -1,5 +1,5 @@
 /** Proves that a snapshot belongs to a chain. Forks reuse indexes and terms, so the digest must match too. */
-import type { FollowedSource, Lineage, Part } from '#backup/catalog/manifest.ts';
+import type { FollowedSource, Lineage, Part } from '#protocol/backup/manifest.ts';
 import { readHead } from '#backup/job/restore-source.ts';
 import type { Chain, Range } from '#backup/timeline/chain.ts';
 import { followedSourceOf } from '#backup/timeline/source-time.ts';

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import type { Manifest } from '#backup/catalog/manifest.ts';
+import type { Manifest } from '#protocol/backup/manifest.ts';
 import { ALL, RecordedCluster } from '#backup/replay/testing/recorded-cluster.ts';
 import { chainEndingAt } from '#backup/timeline/chain.ts';
 import { RANGE_MS, syntheticRange } from './testing/synthetic-store.ts';

@@ -22,8 +22,8 @@ import {
   LAST_PART,
 } from '#node/feed/payload.ts';
 import type { Position } from '#node/feed/position.ts';
-import { decodeMigrationEntry } from '#node/migration/entries.ts';
-import { FORMAT_LEVEL, levelOf } from '#node/raft/entry.ts';
+import { decodeMigrationEntry } from '#protocol/slots/entries.ts';
+import { FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
 import { FollowingTracker, mayChangeFollowing } from './following-tracker.ts';
 
 export class RangeBuilder {

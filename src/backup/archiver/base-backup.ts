@@ -1,10 +1,10 @@
 /** Takes one base backup. Its manifest is written only after the chains are proven to contain every part. */
 import type { Archive } from '#backup/archive/archive.ts';
 import { findCheckpoint, lineageOf } from '#backup/archive/binding.ts';
-import type { ArchiverConfig } from '#backup/catalog/archiver.ts';
-import type { ArchiveBinding, Part } from '#backup/catalog/manifest.ts';
-import { manifestName } from '#backup/catalog/names.ts';
-import type { BackupTask, Report, ShardAccess } from '#backup/catalog/task.ts';
+import type { ArchiverConfig } from '#protocol/backup/archiver.ts';
+import type { ArchiveBinding, Part } from '#protocol/backup/manifest.ts';
+import { manifestName } from '#protocol/backup/names.ts';
+import type { BackupTask, Report, ShardAccess } from '#protocol/backup/task.ts';
 import { backUp } from '#backup/job/backup.ts';
 import { clientsOf } from '#backup/job/members.ts';
 import type { SourceClient } from '#backup/job/shard-source.ts';

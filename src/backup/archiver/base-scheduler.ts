@@ -4,7 +4,7 @@ import type { Archive } from '#backup/archive/archive.ts';
 import { Audit } from '#backup/archive/audit.ts';
 import { loadBases, type Unreadable } from '#backup/archive/load.ts';
 import { prune } from '#backup/archive/maintenance.ts';
-import type { ArchiverConfig } from '#backup/catalog/archiver.ts';
+import type { ArchiverConfig } from '#protocol/backup/archiver.ts';
 import { type Base, type Chain, isSameChain } from '#backup/timeline/chain.ts';
 import { expiredOf } from '#backup/timeline/retention.ts';
 import { blockerOf, coveragesOf, damageAfter, startTimeOf } from '#backup/timeline/windows.ts';

@@ -1,6 +1,6 @@
 /** Reads the archiver's configuration, and detects changes in the certificates and keys that it names. */
 import * as v from 'valibot';
-import type { ArchiverConfig } from '#backup/catalog/archiver.ts';
+import type { ArchiverConfig } from '#protocol/backup/archiver.ts';
 import {
   COMMON_FIELDS,
   readConfig,

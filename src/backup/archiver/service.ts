@@ -1,6 +1,6 @@
 /** Keeps a {@link ClusterArchiver} running as the configuration file describes. An invalid file changes nothing. */
 import { isDeepStrictEqual } from 'node:util';
-import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
+import type { ArchiverStatus } from '#protocol/backup/archiver.ts';
 import { ClusterArchiver, type Observers } from './cluster-archiver.ts';
 import { loadConfig, type LoadedConfig } from './config.ts';
 import { SplitWatcher } from './split-watcher.ts';

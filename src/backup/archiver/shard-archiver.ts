@@ -5,7 +5,7 @@
 import type { Logger } from 'pino';
 import { FeedReader } from '#admin-client/feed-reader.ts';
 import { RangeBuilder } from '#backup/archive/range-builder.ts';
-import type { ShardArchiveStatus } from '#backup/catalog/archiver.ts';
+import type { ShardArchiveStatus } from '#protocol/backup/archiver.ts';
 import {
   type Chain,
   chainEndingAt,

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { NodeClient } from '#admin-client/client.ts';
 import type { MemberStatus } from '#admin-client/wire.ts';
-import type { ShardAccess } from '#backup/catalog/task.ts';
+import type { ShardAccess } from '#protocol/backup/task.ts';
 import { clientsOf } from '#backup/job/members.ts';
 import { generationOf } from '#base/generation.ts';
 import type { LoadedConfig } from './config.ts';

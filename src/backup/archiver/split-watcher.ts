@@ -1,7 +1,7 @@
 /** Checks whether both clusters of a switchover are writable. The archiver runs it, as it outlives the replicator. */
 import type { Logger } from 'pino';
-import type { ArchiverConfig, SplitCheck } from '#backup/catalog/archiver.ts';
-import { switchoverToken } from '#backup/catalog/names.ts';
+import type { ArchiverConfig, SplitCheck } from '#protocol/backup/archiver.ts';
+import { switchoverToken } from '#protocol/backup/names.ts';
 import { LastError } from '#backup/companion/last-error.ts';
 import { pause } from '#backup/companion/wait.ts';
 import { SwitchoverRecord, withRecordStores } from '#backup/switchover/record.ts';

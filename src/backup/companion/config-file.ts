@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as v from 'valibot';
-import type { Access, ClusterAccess } from '#backup/catalog/task.ts';
+import type { Access, ClusterAccess } from '#protocol/backup/task.ts';
 
 const SEGMENT = v.pipe(v.string(), v.regex(/^[\w-][\w.-]*$/));
 const MEMBER = v.object({ memberId: v.string(), host: v.string(), adminPort: v.number() });

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Registry } from 'prom-client';
-import type { ClusterAccess } from '#backup/catalog/task.ts';
+import type { ClusterAccess } from '#protocol/backup/task.ts';
 
 interface Service<Status> {
   readonly config: {

@@ -1,6 +1,6 @@
 /** Derives Prometheus gauges from the status of an archiver or a replicator. */
 import { Gauge, Registry } from 'prom-client';
-import type { ClusterAccess } from '#backup/catalog/task.ts';
+import type { ClusterAccess } from '#protocol/backup/task.ts';
 
 export type GaugeDefinitions<Status> = Readonly<
   Record<string, { readonly help: string; readonly read: (status: Status) => number }>

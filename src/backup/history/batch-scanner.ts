@@ -1,6 +1,6 @@
 /** Finds the flushes, the deletions and the changes of one key in the effects of a batch. */
 import { sourceTimeIn } from '#backup/archive/following-tracker.ts';
-import type { HistoryEvent } from '#backup/catalog/archive-tasks.ts';
+import type { HistoryEvent } from '#protocol/backup/archive-tasks.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { prefixOf, storedNameIn } from '#node/keyspace/databases.ts';
 import { EFFECT } from '#node/keyspace/effects/effects.ts';

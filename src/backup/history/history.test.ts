@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { HistoryTask } from '#backup/catalog/archive-tasks.ts';
-import type { Report } from '#backup/catalog/task.ts';
+import type { HistoryTask } from '#protocol/backup/archive-tasks.ts';
+import type { Report } from '#protocol/backup/task.ts';
 import { folderAt, lastReport } from '#backup/job/testing/made-backup.ts';
 import {
   ALL,

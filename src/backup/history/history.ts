@@ -1,5 +1,5 @@
 /** Lists the newest changes of a key, flushes and mass deletions in a log archive. */
-import type { ArchiveReport, HistoryEvent, HistoryTask } from '#backup/catalog/archive-tasks.ts';
+import type { ArchiveReport, HistoryEvent, HistoryTask } from '#protocol/backup/archive-tasks.ts';
 import { chooseArchive, openArchives } from '#backup/replay/open-archives.ts';
 import type { Store } from '#backup/store/store.ts';
 import { windowsOf } from '#backup/timeline/windows.ts';

@@ -1,5 +1,5 @@
 /** Finds the last FLUSHALL or FLUSHDB. A client sends it to each shard separately, so it has a time in each. */
-import { FLUSH_SPREAD_MS, type HistoryEvent } from '#backup/catalog/archive-tasks.ts';
+import { FLUSH_SPREAD_MS, type HistoryEvent } from '#protocol/backup/archive-tasks.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import type { Chain } from '#backup/timeline/chain.ts';
 import { search } from './search.ts';

@@ -2,8 +2,8 @@
  * Searches chains for events, newest first. It always continues with the chain whose unread entries are the newest, so
  * a search that is satisfied by recent events reads only the end of every chain.
  */
-import type { HistoryEvent } from '#backup/catalog/archive-tasks.ts';
-import type { Period } from '#backup/catalog/archiver.ts';
+import type { HistoryEvent } from '#protocol/backup/archive-tasks.ts';
+import type { Period } from '#protocol/backup/archiver.ts';
 import { lastTimeOf } from '#backup/timeline/chain.ts';
 import { countTransientBytes } from '#node/gc/collect.ts';
 import { BatchScanner, type WatchedKey } from './batch-scanner.ts';

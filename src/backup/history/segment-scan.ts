@@ -2,8 +2,8 @@
  * Collects the events of one segment of a chain. An execution unit belongs to the segment in which it begins. Slot
  * migrations are not effects entries, so they yield no events.
  */
-import type { HistoryEvent } from '#backup/catalog/archive-tasks.ts';
-import type { Period } from '#backup/catalog/archiver.ts';
+import type { HistoryEvent } from '#protocol/backup/archive-tasks.ts';
+import type { Period } from '#protocol/backup/archiver.ts';
 import { type EffectsSink, EntryDecoder, IGNORED_EVENTS } from '#node/feed/decoder.ts';
 import { FrameCursor } from '#node/feed/frames.ts';
 import { effectsFlags, FIRST_PART, KIND_EFFECTS } from '#node/feed/payload.ts';

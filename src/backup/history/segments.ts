@@ -1,8 +1,8 @@
 /** Divides a chain into the segments that a history search reads. Each segment is read forward, the newest first. */
 import type { Archive } from '#backup/archive/archive.ts';
 import { lastRanges } from '#backup/archive/listing.ts';
-import type { Period } from '#backup/catalog/archiver.ts';
-import type { Part } from '#backup/catalog/manifest.ts';
+import type { Period } from '#protocol/backup/archiver.ts';
+import type { Part } from '#protocol/backup/manifest.ts';
 import { readPart } from '#backup/job/stored-backups.ts';
 import type { Store } from '#backup/store/store.ts';
 import { type Base, type Chain, lastTimeOf } from '#backup/timeline/chain.ts';

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Report } from '#backup/catalog/task.ts';
+import type { Report } from '#protocol/backup/task.ts';
 import { FolderStore } from '#backup/store/folder.ts';
 import { Activity } from './activity.ts';
 

@@ -2,7 +2,7 @@
  * Reports that a task is advancing in phases that have no progress reports, such as the scan of an RDB file. A report
  * follows only from store traffic and never from a timer, so a task that hangs is silent.
  */
-import type { Report } from '#backup/catalog/task.ts';
+import type { Report } from '#protocol/backup/task.ts';
 import type { Store } from '#backup/store/store.ts';
 import type { Reporter } from './progress.ts';
 

@@ -11,9 +11,9 @@ import {
   type Manifest,
   type Part,
   slotCoverageError,
-} from '#backup/catalog/manifest.ts';
-import { manifestName, partName } from '#backup/catalog/names.ts';
-import type { BackupTask, ShardAccess } from '#backup/catalog/task.ts';
+} from '#protocol/backup/manifest.ts';
+import { manifestName, partName } from '#protocol/backup/names.ts';
+import type { BackupTask, ShardAccess } from '#protocol/backup/task.ts';
 import { SnapshotStatistics } from '#backup/convert/statistics.ts';
 import { type SizedFile, withoutSettings } from '#backup/convert/without-settings.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';

@@ -5,8 +5,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { Manifest } from '#backup/catalog/manifest.ts';
-import type { Access, CopyTask } from '#backup/catalog/task.ts';
+import type { Manifest } from '#protocol/backup/manifest.ts';
+import type { Access, CopyTask } from '#protocol/backup/task.ts';
 import { openStore } from '#backup/store/open.ts';
 import { HEAD } from '#node/snapshot/testing/file.ts';
 import { completeBackup, readManifest } from './stored-backups.ts';

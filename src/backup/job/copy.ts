@@ -1,8 +1,8 @@
 /** Copies a backup to another location, verifying the checksum of each part during the transfer. */
 import { createHash, randomBytes } from 'node:crypto';
-import { type Part, totalsOf } from '#backup/catalog/manifest.ts';
-import { copyName, partName } from '#backup/catalog/names.ts';
-import type { CopyTask } from '#backup/catalog/task.ts';
+import { type Part, totalsOf } from '#protocol/backup/manifest.ts';
+import { copyName, partName } from '#protocol/backup/names.ts';
+import type { CopyTask } from '#protocol/backup/task.ts';
 import { withoutSettings } from '#backup/convert/without-settings.ts';
 import type { Store } from '#backup/store/store.ts';
 import { SnapshotCorruptError } from '#node/snapshot/format.ts';

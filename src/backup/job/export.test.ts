@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { ExportTask } from '#backup/catalog/task.ts';
+import type { ExportTask } from '#protocol/backup/task.ts';
 import { loadRdb } from '#backup/convert/testing/rdb-file.ts';
 import { FolderStore } from '#backup/store/folder.ts';
 import { exportRdb } from './export.ts';

@@ -1,7 +1,7 @@
 /** Exports a backup as one RDB file that Redis or Valkey can load. */
-import { totalsOf } from '#backup/catalog/manifest.ts';
-import { rdbNameOf } from '#backup/catalog/names.ts';
-import type { ExportTask } from '#backup/catalog/task.ts';
+import { totalsOf } from '#protocol/backup/manifest.ts';
+import { rdbNameOf } from '#protocol/backup/names.ts';
+import type { ExportTask } from '#protocol/backup/task.ts';
 import { planRdb, type RdbPlan, writeRdb } from '#backup/convert/rdb/rdb.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';
 import { Progress, type Reporter } from './progress.ts';

@@ -1,5 +1,5 @@
 /** Sums the statistics of a backup's parts for its manifest. */
-import { GROUP_COUNT, GROUP_SLOTS, type Manifest } from '#backup/catalog/manifest.ts';
+import { GROUP_COUNT, GROUP_SLOTS, type Manifest } from '#protocol/backup/manifest.ts';
 import type { SnapshotStatistics } from '#backup/convert/statistics.ts';
 
 export function sumStatistics(

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { NodeClient } from '#admin-client/client.ts';
-import type { ClusterAccess, ShardAccess } from '#backup/catalog/task.ts';
+import type { ClusterAccess, ShardAccess } from '#protocol/backup/task.ts';
 
 /** Returns a client for each member of the shard, in the same order. */
 export function clientsOf(

@@ -1,5 +1,5 @@
 /** Reports the progress of a task, at most once a second. */
-import type { Report } from '#backup/catalog/task.ts';
+import type { Report } from '#protocol/backup/task.ts';
 
 const PAUSE_MS = 1000;
 

@@ -3,7 +3,7 @@
  * that contains an append-only file (AOF), or an RDB file that would be skipped, such as an archived or misnamed one.
  * Redis module data inside an RDB file is not refused: the restore skips it and reports that.
  */
-import { hasManifestEnding } from '#backup/catalog/names.ts';
+import { hasManifestEnding } from '#protocol/backup/names.ts';
 import { AOF_START, RDB_HEADER } from '#backup/convert/rdb/signatures.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';
 import { latin1 } from '#base/bytes.ts';

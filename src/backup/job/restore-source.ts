@@ -2,15 +2,15 @@
  * Opens the source of a restore, either a backup's parts or RDB files, and inspects it before any data is sent to the
  * new shards. The caller can then refuse early a source that does not fit the new cluster.
  */
-import { memoryFor } from '#backup/catalog/fit.ts';
+import { memoryFor } from '#protocol/backup/fit.ts';
 import {
   cutAtMs,
   type Manifest,
   type Part,
   type SlotRange,
   totalsOf,
-} from '#backup/catalog/manifest.ts';
-import type { RestoreTask } from '#backup/catalog/task.ts';
+} from '#protocol/backup/manifest.ts';
+import type { RestoreTask } from '#protocol/backup/task.ts';
 import { AofError } from '#backup/convert/rdb/aof-error.ts';
 import { findSharedKey } from '#backup/convert/rdb/duplicate-keys.ts';
 import {

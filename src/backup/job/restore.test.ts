@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { encodeManifest } from '#backup/catalog/manifest.ts';
+import { encodeManifest } from '#protocol/backup/manifest.ts';
 import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
-import { loadableBytes } from '#node/config/budget.ts';
+import { loadableBytes } from '#protocol/config/budget.ts';
 import { storedCatalog } from '#node/search/catalog/catalog.ts';
 import { folderAt, lastReport, makeBackup } from './testing/made-backup.ts';
 

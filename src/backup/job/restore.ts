@@ -7,13 +7,13 @@ import type {
   InitialSnapshotResult,
   RestoreTask,
   ShardAccess,
-} from '#backup/catalog/task.ts';
+} from '#protocol/backup/task.ts';
 import { findLaterGlobal } from '#backup/convert/library-globals.ts';
 import { type NewShard, Resharder } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
 import { latin1 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { loadableBytes } from '#node/config/budget.ts';
+import { loadableBytes } from '#protocol/config/budget.ts';
 import { fitsBackfill } from '#node/keyspace/index-catalog.ts';
 import { BackupJobError } from './errors.ts';
 import { clientsOf } from './members.ts';

@@ -1,6 +1,6 @@
 /** Runs one task of a backup job and emits its reports. The last report contains the result. */
-import { totalsOf } from '#backup/catalog/manifest.ts';
-import type { Access, Report, Task } from '#backup/catalog/task.ts';
+import { totalsOf } from '#protocol/backup/manifest.ts';
+import type { Access, Report, Task } from '#protocol/backup/task.ts';
 import { readHistory } from '#backup/history/history.ts';
 import { planReplay, planReport } from '#backup/replay/plan.ts';
 import { replay } from '#backup/replay/replay.ts';

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeClient } from '#admin-client/client.ts';
 import { isUnreachable, NodeClientError } from '#admin-client/errors.ts';
-import type { ShardAccess } from '#backup/catalog/task.ts';
+import type { ShardAccess } from '#protocol/backup/task.ts';
 import { BackupJobError } from './errors.ts';
 
 /** If a member is unreachable for this long, the restore fails and must start over. */

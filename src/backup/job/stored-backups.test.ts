@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { CopyTask } from '#backup/catalog/task.ts';
+import type { CopyTask } from '#protocol/backup/task.ts';
 import { folderAt, lastReport, makeBackup } from './testing/made-backup.ts';
 
 const PART = '0123456789ab/0001.snapshot';

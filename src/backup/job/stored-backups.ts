@@ -5,15 +5,15 @@ import {
   encodeManifest,
   type Manifest,
   type Part,
-} from '#backup/catalog/manifest.ts';
+} from '#protocol/backup/manifest.ts';
 import {
   clusterFolder,
   folderOf,
   isManifestName,
   isPartName,
   rdbNameOf,
-} from '#backup/catalog/names.ts';
-import type { ListedBackup } from '#backup/catalog/task.ts';
+} from '#protocol/backup/names.ts';
+import type { ListedBackup } from '#protocol/backup/task.ts';
 import { MAGIC_TEXT } from '#backup/store/encrypted-format.ts';
 import { type Store, StoreError, type StoreErrorCode } from '#backup/store/store.ts';
 import { countTransientBytes } from '#node/gc/collect.ts';

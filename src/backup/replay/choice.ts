@@ -1,5 +1,5 @@
 /** Chooses the base backup for a time, or explains why that is impossible. It does no I/O. */
-import type { Period } from '#backup/catalog/archiver.ts';
+import type { Period } from '#protocol/backup/archiver.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import type { Timeline } from '#backup/timeline/chain.ts';
 import {

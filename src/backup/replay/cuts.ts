@@ -1,8 +1,8 @@
 /** Cuts all shards that continue one base backup, and assigns the slots to them. */
 import type { Archive } from '#backup/archive/archive.ts';
 import { prefetched } from '#backup/archive/prefetch.ts';
-import type { RecoveryTarget, ShardCut } from '#backup/catalog/archive-tasks.ts';
-import type { Period } from '#backup/catalog/archiver.ts';
+import type { RecoveryTarget, ShardCut } from '#protocol/backup/archive-tasks.ts';
+import type { Period } from '#protocol/backup/archiver.ts';
 import { type Chain, isClosed, lastPositionOf, lastTimeOf } from '#backup/timeline/chain.ts';
 import type { Coverage } from '#backup/timeline/windows.ts';
 import { listNames } from './choice.ts';

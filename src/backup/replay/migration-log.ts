@@ -3,8 +3,8 @@
  * RELEASE after an ABORT, or a repeated IMPORT, is ignored here as it was there.
  */
 import type { ArchivedMigration } from '#backup/timeline/chain.ts';
-import { encodeMigrationEntry, type Span } from '#node/migration/entries.ts';
-import { type ExportRecord, importKey, type Ledger } from '#node/migration/ledger.ts';
+import { encodeMigrationEntry, type Span } from '#protocol/slots/entries.ts';
+import { type ExportRecord, importKey, type Ledger } from '#protocol/slots/ledger.ts';
 
 /** An export, with the index and time of its RELEASE entry. */
 export type Release = ExportRecord & Omit<ArchivedMigration, 'entry'>;

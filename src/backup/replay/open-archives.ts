@@ -1,7 +1,7 @@
 /** Finds the archives that a task may mean. A cluster name can belong to several cluster IDs. */
 import { Archive } from '#backup/archive/archive.ts';
 import { listClusterIds, type LoadedTimeline, loadTimeline } from '#backup/archive/load.ts';
-import type { ArchiveSource } from '#backup/catalog/archive-tasks.ts';
+import type { ArchiveSource } from '#protocol/backup/archive-tasks.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import type { Store } from '#backup/store/store.ts';
 import { chooseCluster, describeClusters } from '#backup/timeline/cluster-choice.ts';

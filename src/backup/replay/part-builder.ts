@@ -1,6 +1,6 @@
 /** Builds the part of one shard: loads its base, replays its ranges and stores the keyspace. */
 import { scanRanges } from '#backup/archive/listing.ts';
-import type { Part } from '#backup/catalog/manifest.ts';
+import type { Part } from '#protocol/backup/manifest.ts';
 import type { SnapshotStatistics } from '#backup/convert/statistics.ts';
 import type { Progress } from '#backup/job/progress.ts';
 import { readPart } from '#backup/job/stored-backups.ts';

@@ -3,7 +3,7 @@
  * scanned twice: the first scan only counts bytes.
  */
 import { createHash } from 'node:crypto';
-import type { Part } from '#backup/catalog/manifest.ts';
+import type { Part } from '#protocol/backup/manifest.ts';
 import { SnapshotStatistics } from '#backup/convert/statistics.ts';
 import type { Store } from '#backup/store/store.ts';
 import { ByteWriter } from '#base/bytes.ts';

@@ -1,6 +1,6 @@
 /** Plans a replay: chooses the cluster, resolves the target to a time, chooses the base backup, and cuts the shards. */
 import type { Archive } from '#backup/archive/archive.ts';
-import type { ArchiveSource, PlanReport, RecoveryTarget } from '#backup/catalog/archive-tasks.ts';
+import type { ArchiveSource, PlanReport, RecoveryTarget } from '#protocol/backup/archive-tasks.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import type { Store } from '#backup/store/store.ts';
 import type { Base } from '#backup/timeline/chain.ts';

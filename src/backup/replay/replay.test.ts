@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Report } from '#backup/catalog/task.ts';
+import type { Report } from '#protocol/backup/task.ts';
 import { run } from '#backup/job/run-task.ts';
 import { folderAt, lastReport } from '#backup/job/testing/made-backup.ts';
 import { rangeName } from '#backup/timeline/names.ts';

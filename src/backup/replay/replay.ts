@@ -5,9 +5,9 @@
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { isDeepStrictEqual } from 'node:util';
-import type { PlanReport, ReplayTask } from '#backup/catalog/archive-tasks.ts';
-import { type Manifest, slotCoverageError } from '#backup/catalog/manifest.ts';
-import { manifestName, partName } from '#backup/catalog/names.ts';
+import type { PlanReport, ReplayTask } from '#protocol/backup/archive-tasks.ts';
+import { type Manifest, slotCoverageError } from '#protocol/backup/manifest.ts';
+import { manifestName, partName } from '#protocol/backup/names.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import { sumStatistics } from '#backup/job/manifest-statistics.ts';
 import { Progress, type Reporter } from '#backup/job/progress.ts';

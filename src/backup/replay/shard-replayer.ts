@@ -2,15 +2,15 @@
  * Applies one shard's entries to a keyspace, as a replica would, and leaves exactly the slots that the shard supplies.
  * Nothing expires. After the cut, only the keys of late imports reach the keyspace.
  */
-import type { SlotRange } from '#backup/catalog/manifest.ts';
+import type { SlotRange } from '#protocol/backup/manifest.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { type CheckpointDigest, KIND_CHECKPOINT } from '#node/feed/payload.ts';
 import { ShardTracker, type ShardTrackerOptions } from '#node/feed/shard-tracker.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { MigratingKeys } from '#node/migration/ledger.ts';
-import { ownsAll } from '#node/migration/spans.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import type { MigratingKeys } from '#protocol/slots/ledger.ts';
+import { ownsAll } from '#protocol/slots/spans.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import { type Assignment, type LateImport, withoutSlots } from './slot-assignment.ts';
 
 export interface ReplayedShard {

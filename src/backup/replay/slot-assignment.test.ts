@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { SlotRange } from '#backup/catalog/manifest.ts';
+import type { SlotRange } from '#protocol/backup/manifest.ts';
 import { utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { slotOfKey } from '#base/slot.ts';

@@ -1,7 +1,7 @@
 /** Opens the store that a task names. */
 import { readFile } from 'node:fs/promises';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
-import type { Access, StoreLocation } from '#backup/catalog/task.ts';
+import type { Access, StoreLocation } from '#protocol/backup/task.ts';
 import { BucketStore } from './bucket-store.ts';
 import { EncryptedStore } from './encrypted.ts';
 import { FolderStore } from './folder.ts';

@@ -5,7 +5,7 @@
  * different keys.
  */
 import { Readable } from 'node:stream';
-import type { StoreLocation } from '#backup/catalog/task.ts';
+import type { StoreLocation } from '#protocol/backup/task.ts';
 import { openStore } from '#backup/store/open.ts';
 import { ifMissing, type Store, StoreError } from '#backup/store/store.ts';
 

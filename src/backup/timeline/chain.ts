@@ -2,11 +2,11 @@
  * Defines the contents of a log archive. A range holds consecutive committed entries of one shard. A chain is a series
  * of ranges without a gap or a fork. A base is a backup from which the chains can be replayed.
  */
-import type { Gap } from '#backup/catalog/archiver.ts';
-import type { ArchiveBinding, Manifest } from '#backup/catalog/manifest.ts';
+import type { Gap } from '#protocol/backup/archiver.ts';
+import type { ArchiveBinding, Manifest } from '#protocol/backup/manifest.ts';
 import type { CheckpointDigest } from '#node/feed/payload.ts';
 import type { Position } from '#node/feed/position.ts';
-import type { MigrationEntry } from '#node/migration/entries.ts';
+import type { MigrationEntry } from '#protocol/slots/entries.ts';
 
 export interface ChainId {
   readonly shard: string;

@@ -1,6 +1,6 @@
 /** Summarizes an archive for the choice among clusters with one name: when it accepted writes, and on whose data. */
-import type { Period } from '#backup/catalog/archiver.ts';
-import { type Totals, totalsOf } from '#backup/catalog/manifest.ts';
+import type { Period } from '#protocol/backup/archiver.ts';
+import { type Totals, totalsOf } from '#protocol/backup/manifest.ts';
 import { endTimeOf, type RoleChange, type Timeline } from './chain.ts';
 import { startTimeOf, windowsOf } from './windows.ts';
 

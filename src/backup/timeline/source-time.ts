@@ -1,5 +1,5 @@
 /** Dates the data of a following shard by the time of its source. Its own log advances even if no data arrives. */
-import type { FollowedSource } from '#backup/catalog/manifest.ts';
+import type { FollowedSource } from '#protocol/backup/manifest.ts';
 import type { Base, Chain, Following } from './chain.ts';
 
 export function followedSourceOf(following: Following): FollowedSource {

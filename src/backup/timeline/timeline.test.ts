@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Manifest } from '#backup/catalog/manifest.ts';
-import { clusterFolder, isBackupObjectName, manifestName } from '#backup/catalog/names.ts';
+import type { Manifest } from '#protocol/backup/manifest.ts';
+import { clusterFolder, isBackupObjectName, manifestName } from '#protocol/backup/names.ts';
 import { ORIGIN } from '#node/feed/position.ts';
 import type { Base, Chain, ChainStart, RangeHeader, Timeline } from './chain.ts';
 import { baseName, chainName, isBaseManifestName, rangeName } from './names.ts';

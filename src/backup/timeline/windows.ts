@@ -2,7 +2,7 @@
  * Computes the times to which an archive can be restored. A time is restorable from a base if no part of the base is
  * later, and each chain that continues the base is closed or has a later entry.
  */
-import type { Gap, Period } from '#backup/catalog/archiver.ts';
+import type { Gap, Period } from '#protocol/backup/archiver.ts';
 import {
   type Base,
   type Chain,

@@ -2,7 +2,7 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import { CONTAINERS } from '#api/names.ts';
 import { parseManifest } from '#api/schema/parse.ts';
-import type { ArchiverConfig } from '#backup/catalog/archiver.ts';
+import type { ArchiverConfig } from '#protocol/backup/archiver.ts';
 import { invariant } from '#base/invariant.ts';
 import { Kubernetes, PODS } from '#cli/testing/kubernetes.ts';
 import { KubeClient } from '#kube/client.ts';

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import type { HistorySearch } from '#console/protocol/clusters.ts';
 import { ManagementError } from '#management/errors.ts';
 import { findCluster } from '#management/kube.ts';
-import { unescapeBytes } from '#management/model/data/escapes.ts';
+import { unescapeBytes } from '#protocol/resp/escapes.ts';
 import {
   ALL_TIME,
   type HistoryQuery,

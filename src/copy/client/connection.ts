@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream';
 import { fromLatin1 } from '#base/bytes.ts';
 import { ReplyError, TransientError } from '#copy/errors.ts';
-import { escapeBytes } from '#management/model/data/escapes.ts';
+import { escapeBytes } from '#protocol/resp/escapes.ts';
 import { Refusal, ReplyParser, type Value } from './reply-parser.ts';
 
 export type { Value } from './reply-parser.ts';

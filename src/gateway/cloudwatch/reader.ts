@@ -12,7 +12,7 @@ import { find } from '#gateway/memorydb/objects.ts';
 import { unavailable } from '#gateway/protocol/fault.ts';
 import type { Call, Checked } from '#gateway/service.ts';
 import { listAt } from '#kube/object.ts';
-import { CLOUDWATCH_UNITS } from '#node/admin/metrics/cloudwatch.ts';
+import { CLOUDWATCH_UNITS } from '#monitoring/metrics/cloudwatch.ts';
 import { addPoints, type Periods, type Summary } from './statistics.ts';
 
 export const NAMESPACE = 'AWS/MemoryDB';

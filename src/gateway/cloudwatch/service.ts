@@ -6,7 +6,7 @@ import { list } from '#gateway/memorydb/objects.ts';
 import { accessDenied, Fault, invalidCombination, invalidValue } from '#gateway/protocol/fault.ts';
 import { page } from '#gateway/protocol/paging.ts';
 import type { Call, Checked, Service } from '#gateway/service.ts';
-import { CLOUDWATCH_UNITS } from '#node/admin/metrics/cloudwatch.ts';
+import { CLOUDWATCH_UNITS } from '#monitoring/metrics/cloudwatch.ts';
 import { MetricReader, NAMESPACE } from './reader.ts';
 import { checkStatistic, periodsOf } from './statistics.ts';
 

@@ -3,7 +3,7 @@ import { OPEN_ACCESS } from '#api/acl.ts';
 import { API_VERSION, type Kind, type ResourceOf } from '#api/kinds.ts';
 import { defaultGroupName, FAMILIES } from '#api/parameter-group.ts';
 import { DEFAULT_SUBNET_GROUP } from '#api/subnet-group.ts';
-import { DEFAULT_USER } from '#node/acl/users.ts';
+import { DEFAULT_USER } from '#protocol/acl/users.ts';
 
 function builtIn<K extends Kind>(
   kind: K,

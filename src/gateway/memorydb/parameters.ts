@@ -2,9 +2,9 @@
 import type { Parameter } from '@aws-sdk/client-memorydb';
 import { ENGINE_VERSIONS } from '#api/memorycluster.ts';
 import { invalidValue } from '#gateway/protocol/fault.ts';
-import { optionName } from '#node/config/arguments.ts';
-import { optionRow } from '#node/config/options.ts';
-import { checkParameters, PARAMETER_KEYS } from '#node/config/parameters.ts';
+import { optionName } from '#protocol/config/arguments.ts';
+import { optionRow } from '#protocol/config/options.ts';
+import { checkParameters, PARAMETER_KEYS } from '#protocol/config/parameters.ts';
 
 /**
  * MemoryDB parameters that only tune Redis' memory management, with their defaults. They are stored and have no effect.

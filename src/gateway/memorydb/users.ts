@@ -13,8 +13,8 @@ import { invalidCombination, invalidValue } from '#gateway/protocol/fault.ts';
 import { page } from '#gateway/protocol/paging.ts';
 import type { Call, Checked } from '#gateway/service.ts';
 import { isConflict, isForbidden } from '#kube/errors.ts';
-import { isAccessError, parseAccessString } from '#node/acl/access-string.ts';
-import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
+import { isAccessError, parseAccessString } from '#protocol/acl/access-string.ts';
+import { REDIS_CATALOG } from '#protocol/acl/redis-commands.ts';
 import { passwordProblem } from '#operator/resources/password.ts';
 import { arnOf } from './arn.ts';
 import {

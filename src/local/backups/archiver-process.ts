@@ -1,7 +1,7 @@
 /** Runs the archiver's process for one backup location, and reads its status. */
 import { dirname } from 'node:path';
-import type { ArchiverConfig, ArchiverStatus } from '#backup/catalog/archiver.ts';
-import type { Access } from '#backup/catalog/task.ts';
+import type { ArchiverConfig, ArchiverStatus } from '#protocol/backup/archiver.ts';
+import type { Access } from '#protocol/backup/task.ts';
 import { CompanionProcess } from './companion-process.ts';
 import type { ClusterFiles } from '#local/files.ts';
 import { ARCHIVER_MAIN } from '#local/programs.ts';

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { FollowStatus } from '#api/follow/status.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { archiveSettings, type PointInTimeRecovery } from '#api/point-in-time.ts';
-import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
+import type { ArchiverStatus } from '#protocol/backup/archiver.ts';
 import type { ClusterDefinition } from '#local/definition.ts';
 import type { ClusterFiles } from '#local/files.ts';
 import { sourceOf } from '#local/member-access.ts';

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { Access, Report, Task } from '#backup/catalog/task.ts';
+import type { Access, Report, Task } from '#protocol/backup/task.ts';
 import { sharedFiles, writeFile } from '#local/files.ts';
 import { BACKUP_MAIN, EXIT_WITH_PARENT } from '#local/programs.ts';
 import { grantAccess, type ResolvedLocation } from './location.ts';

@@ -6,7 +6,7 @@ import { resolve } from 'node:path';
 import { type BackupLocation, bucketOf, hasLocation } from '#api/backups.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
-import type { Access, StoreLocation } from '#backup/catalog/task.ts';
+import type { Access, StoreLocation } from '#protocol/backup/task.ts';
 import { writeFile } from '#local/files.ts';
 import type { Manifests } from '#local/manifest/manifest.ts';
 import { accessTo, credentialKeys, isSameAccess } from '#operator/resources/backup-location.ts';

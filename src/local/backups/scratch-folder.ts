@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { mkdirSync, rmSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import type { Access } from '#backup/catalog/task.ts';
+import type { Access } from '#protocol/backup/task.ts';
 import { removeIfEmpty, sharedFiles } from '#local/files.ts';
 
 export class ScratchFolder {

@@ -4,7 +4,7 @@
  */
 import { hasLocation } from '#api/backups.ts';
 import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
-import type { RecoveryTarget } from '#backup/catalog/archive-tasks.ts';
+import type { RecoveryTarget } from '#protocol/backup/archive-tasks.ts';
 import type { Manifests } from '#local/manifest/manifest.ts';
 import type { BackupSource } from '#local/member-access.ts';
 import { recoveryTarget } from '#operator/topology/archiving.ts';

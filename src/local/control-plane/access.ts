@@ -4,7 +4,7 @@ import { OPEN_ACCESS } from '#api/acl.ts';
 import type { User } from '#api/kinds.ts';
 import { ANNOTATIONS, MANAGED_BY_GATEWAY } from '#api/names.ts';
 import type { Manifests } from '#local/manifest/manifest.ts';
-import { sha256 } from '#node/acl/sha256.ts';
+import { sha256 } from '#protocol/acl/sha256.ts';
 import { type NamedUser, planAcl } from '#operator/controllers/acl/plan.ts';
 import type { AppliedUsers } from '#operator/controllers/context.ts';
 import {

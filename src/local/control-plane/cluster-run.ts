@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import type { ClusterAccess } from '#backup/catalog/task.ts';
+import type { ClusterAccess } from '#protocol/backup/task.ts';
 import { errorMessage } from '#kube/errors.ts';
 import { ScratchFolder } from '#local/backups/scratch-folder.ts';
 import { type ClusterEvent, LocalCluster, type Observation } from '#local/cluster.ts';

@@ -1,6 +1,6 @@
 /** Declares what the controllers of local mode share, and gives them access to Secrets, Events and backup jobs. */
 import type { BackupLocation } from '#api/backups.ts';
-import type { Report, Task } from '#backup/catalog/task.ts';
+import type { Report, Task } from '#protocol/backup/task.ts';
 import { errorMessage } from '#kube/errors.ts';
 import {
   type JobOptions,

@@ -14,7 +14,7 @@ import { type ClusterDefinition, invalidValues, resolveMemberInputs } from '#loc
 import { resolveSource } from '#local/following/source.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
 import type { ClusterState } from '#local/state.ts';
-import { inactiveParameters } from '#node/config/parameters.ts';
+import { inactiveParameters } from '#protocol/config/parameters.ts';
 import { decideSettings } from '#operator/topology/settings.ts';
 import { observeAcl } from './access.ts';
 import { admit } from './admission.ts';

@@ -11,7 +11,7 @@ import {
 } from '#operator/controllers/memorycluster/following/requests.ts';
 import type { ObservedFollowing } from '#operator/topology/following/inputs.ts';
 import type { CutoverStep } from '#operator/topology/following/requests.ts';
-import type { ReplicatorConfig } from '#replicator/protocol/config.ts';
+import type { ReplicatorConfig } from '#protocol/replicator/config.ts';
 import { grantSource, type ResolvedSource } from './source.ts';
 
 /** The time for which a replicator that is starting or restarting may be silent. */

@@ -21,7 +21,7 @@ import {
 } from '#local/files.ts';
 import type { Manifests } from '#local/manifest/manifest.ts';
 import { redisConfig, spoolBytes } from '#operator/resources/replicator.ts';
-import type { ReplicatorConfig } from '#replicator/protocol/config.ts';
+import type { ReplicatorConfig } from '#protocol/replicator/config.ts';
 
 const SECRET_KEYS = [
   'username',

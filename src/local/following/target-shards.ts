@@ -1,5 +1,5 @@
 /** Describes the shards for the replicator. It remembers IDs and slots, so that a failover changes no configuration. */
-import type { ShardAccess } from '#backup/catalog/task.ts';
+import type { ShardAccess } from '#protocol/backup/task.ts';
 import { parseSlotRange } from '#base/slot.ts';
 import { LOOPBACK } from '#local/ports.ts';
 import type { ClusterState } from '#local/state.ts';

@@ -1,5 +1,5 @@
 /** Reads a key's properties and one page of its value, as far as the user's ACL permits. */
-import { unescapeBytes } from '#management/model/data/escapes.ts';
+import { unescapeBytes } from '#protocol/resp/escapes.ts';
 import { errorCodeOf, textOf } from '#management/model/data/reply.ts';
 import {
   isKeyType,

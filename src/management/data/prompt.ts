@@ -10,8 +10,8 @@ import {
 import { formatReply, formatReport } from '#management/model/data/reply-format.ts';
 import type { ReplyLimits } from '#management/model/data/reply-reader.ts';
 import type { PromptRequest, PromptResult } from '#management/model/data/views.ts';
-import { Arguments } from '#node/resp/arguments.ts';
-import { splitInline } from '#node/resp/inline.ts';
+import { Arguments } from '#protocol/resp/arguments.ts';
+import { splitInline } from '#protocol/resp/inline.ts';
 import type { DataClient, Response } from './client.ts';
 
 const LIMITS: Partial<ReplyLimits> = { stringBytes: 64 * 1024, keptBytes: 64 * 1024, values: 2000 };

@@ -1,6 +1,6 @@
 /** Lists keys with SCAN, one shard after another. Each request does a bounded amount of work. */
 import { hash } from 'node:crypto';
-import { escapeBytes, unescapeBytes, unescapePattern } from '#management/model/data/escapes.ts';
+import { escapeBytes, unescapeBytes, unescapePattern } from '#protocol/resp/escapes.ts';
 import {
   bytesOf,
   excerptOf,

@@ -10,8 +10,8 @@ import {
   CONTAINERS,
   LABELS,
 } from '#api/names.ts';
-import type { HistoryTask } from '#backup/catalog/archive-tasks.ts';
-import type { ArchiverConfig } from '#backup/catalog/archiver.ts';
+import type { HistoryTask } from '#protocol/backup/archive-tasks.ts';
+import type { ArchiverConfig } from '#protocol/backup/archiver.ts';
 import { ApiError, isForbidden, isNotFound } from '#kube/errors.ts';
 import { fieldAt, itemNamed, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
 import { ManagementError } from '#management/errors.ts';

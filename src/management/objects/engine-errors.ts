@@ -4,9 +4,9 @@ import { setsPassword } from '#api/user.ts';
 import { fieldAt, isRecord, stringAt } from '#kube/object.ts';
 import type { InputError } from '#management/model/objects/change.ts';
 import type { Spec } from '#management/model/objects/spec.ts';
-import { isAccessError, parseAccessString } from '#node/acl/access-string.ts';
-import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
-import { checkParameters, isParameter } from '#node/config/parameters.ts';
+import { isAccessError, parseAccessString } from '#protocol/acl/access-string.ts';
+import { REDIS_CATALOG } from '#protocol/acl/redis-commands.ts';
+import { checkParameters, isParameter } from '#protocol/config/parameters.ts';
 import { MIN_DATA_MEMORY_BYTES } from '#operator/resources/memory.ts';
 
 /** @param edited the spec of a new object, or the patch of an update */

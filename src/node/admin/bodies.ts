@@ -3,7 +3,7 @@
  * fields are ignored, because the operator may be newer than the member.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import type { TokenTrust } from '#node/acl/login.ts';
+import type { TokenTrust } from '#protocol/acl/login.ts';
 import { MAX_PAGE_BYTES } from '#node/feed/page.ts';
 import { MAX_STATE_BYTES, STREAM_NAME, type StreamPosition } from '#node/following/state.ts';
 import type {

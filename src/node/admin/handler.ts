@@ -5,7 +5,7 @@
  * A refusal is a return value with an HTTP status: 400 for an invalid request, 404 for a missing object, 409 for a
  * conflict with the member's current state, and 503 for a request that can be retried later.
  */
-import type { TokenTrust } from '#node/acl/login.ts';
+import type { TokenTrust } from '#protocol/acl/login.ts';
 import type { DemoteRequest, PromoteRequest, StopRequest } from '#node/following/state.ts';
 import type { MigrationStatus } from '#node/shard/slots/migration.ts';
 

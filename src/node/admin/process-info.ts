@@ -1,6 +1,6 @@
 /** Collects the process-level values that INFO reports, such as CPU time, memory and uptime. */
 import { machine, release, totalmem, type } from 'node:os';
-import type { Options } from '#node/config/options.ts';
+import type { Options } from '#protocol/config/options.ts';
 import type { ProcessInfo } from '#node/shard/options.ts';
 
 interface Clients {

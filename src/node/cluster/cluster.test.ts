@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { decodeDescriptor, descriptorBytes } from './descriptor.ts';
-import type { MemberDescriptor, ShardDescriptor, SlotRange } from './descriptor.ts';
+import { decodeDescriptor, descriptorBytes } from '#protocol/slots/descriptor.ts';
+import type { MemberDescriptor, ShardDescriptor, SlotRange } from '#protocol/slots/descriptor.ts';
 import { Gossip } from './gossip.ts';
 import { SlotMap, compareDescriptors, primaryOf } from './slot-map.ts';
 

@@ -10,8 +10,8 @@
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import type { Prng } from '#base/prng.ts';
-import { DescriptorError, decodeDescriptor, encodeDescriptor } from './descriptor.ts';
-import type { ShardDescriptor } from './descriptor.ts';
+import { DescriptorError, decodeDescriptor, encodeDescriptor } from '#protocol/slots/descriptor.ts';
+import type { ShardDescriptor } from '#protocol/slots/descriptor.ts';
 import type { SlotMap } from './slot-map.ts';
 
 const UPDATE = 1;

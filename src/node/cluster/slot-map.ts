@@ -10,8 +10,8 @@
  * serves; the member's own log does.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import { descriptorBytes } from './descriptor.ts';
-import type { MemberDescriptor, ShardDescriptor } from './descriptor.ts';
+import { descriptorBytes } from '#protocol/slots/descriptor.ts';
+import type { MemberDescriptor, ShardDescriptor } from '#protocol/slots/descriptor.ts';
 
 export interface Coverage {
   /** Slots that have an owner. */

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
-import { PARAMETER_KEYS } from '#node/config/parameters.ts';
-import { optionName } from '#node/config/arguments.ts';
+import { REDIS_COMMANDS } from '#protocol/acl/redis-commands.ts';
+import { PARAMETER_KEYS } from '#protocol/config/parameters.ts';
+import { optionName } from '#protocol/config/arguments.ts';
 import { TestHost } from '#node/session/testing/host.ts';
 import { ALTERNATIVES } from './alternatives.ts';
 import { CommandIndex } from './command-index.ts';

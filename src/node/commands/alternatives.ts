@@ -2,8 +2,8 @@
  * Names the alternative to each Redis command that Holdfast does not support. The error keeps Redis' text for an
  * unknown command at its start, because clients match on it.
  */
-import { LATER_COMMANDS } from '#node/acl/redis-commands.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import { LATER_COMMANDS } from '#protocol/acl/redis-commands.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 
 /** Each row has the commands, with `|` before a subcommand, and their alternative. */
 const ROWS: readonly (readonly [string, string])[] = [

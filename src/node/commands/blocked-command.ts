@@ -9,9 +9,9 @@
  */
 import { parseLongDouble } from '#node/data/long-double.ts';
 import type { KeyType } from '#node/keyspace/keyspace.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import { INT64_MAX } from '#node/resp/number.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { INT64_MAX } from '#protocol/resp/number.ts';
 import { mayHoldKeys } from './memory-limits.ts';
 import type { CommandContext } from './spec.ts';
 

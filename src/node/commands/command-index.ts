@@ -1,14 +1,14 @@
 /**
  * Builds an index of the command table at startup. Each command and subcommand gets a dense ID (used to index
  * permissions and statistics), a full name and its flags as booleans. The index also provides the command catalog for
- * `#node/acl`.
+ * `#protocol/acl`.
  */
 import { invariant } from '#base/invariant.ts';
-import type { AclCommand, CommandCatalog } from '#node/acl/catalog.ts';
-import { ACL_CATEGORIES, type AclCategoryName } from '#node/acl/categories.ts';
-import { catalogOf } from '#node/acl/redis-commands.ts';
-import { KEY_READ, KEY_WRITE } from '#node/acl/selector.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { AclCommand, CommandCatalog } from '#protocol/acl/catalog.ts';
+import { ACL_CATEGORIES, type AclCategoryName } from '#protocol/acl/categories.ts';
+import { catalogOf } from '#protocol/acl/redis-commands.ts';
+import { KEY_READ, KEY_WRITE } from '#protocol/acl/selector.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 import { CommandNames } from './command-names.ts';
 import type { CommandContext, CommandSpec, KeyFlag, KeySpec } from './spec.ts';
 

@@ -1,6 +1,6 @@
 /** Parses a database index argument (Redis: getIntFromObjectOrReply, selectDb). */
 import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import type { CommandContext } from './spec.ts';
 
 /**

@@ -1,6 +1,6 @@
 /** Parses expiry time arguments, which are in seconds or milliseconds and either relative or absolute. */
-import { ERRORS } from '#node/resp/errors.ts';
-import { INT64_MAX, INT64_MIN } from '#node/resp/number.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { INT64_MAX, INT64_MIN } from '#protocol/resp/number.ts';
 import type { ArgumentDoc, CommandContext } from './spec.ts';
 
 export interface TimeForm {

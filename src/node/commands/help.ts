@@ -1,5 +1,5 @@
 /** Builds the HELP subcommand of a container command, with the same reply format as Redis. */
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { AclCategory, CommandGroup, CommandSpec } from './spec.ts';
 
 /** The properties of the container that {@link helpOf} needs. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ByteWriter, latin1 } from '#base/bytes.ts';
-import { INT64_MAX, INT64_MIN } from '#node/resp/number.ts';
+import { INT64_MAX, INT64_MIN } from '#protocol/resp/number.ts';
 import { putInteger } from './integer-text.ts';
 
 test('every 64-bit integer is formatted as decimal digits without an exponent', () => {

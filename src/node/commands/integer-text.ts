@@ -1,8 +1,8 @@
 /** Formats integers as the decimal strings that are stored in keys and hash fields. */
 import type { ByteWriter } from '#base/bytes.ts';
 import { fromLatin1 } from '#base/bytes.ts';
-import { DOUBLE_BYTES, writeDouble } from '#node/resp/double.ts';
-import type { Int64 } from '#node/resp/number.ts';
+import { DOUBLE_BYTES, writeDouble } from '#protocol/resp/double.ts';
+import type { Int64 } from '#protocol/resp/number.ts';
 
 /** At or above this magnitude, {@link writeDouble} may use an exponent. */
 const NO_EXPONENT_LIMIT = 2 ** 52;

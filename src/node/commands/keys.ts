@@ -2,7 +2,7 @@
  * Finds the key arguments of a command from its key specs. The slot check, the ACL check and COMMAND GETKEYS all use
  * this, so shared code needs no knowledge of individual commands.
  */
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 import type { CommandSpec, KeySpec } from './spec.ts';
 
 /** Arrays with more positions than this are truncated before the next command. */

@@ -1,5 +1,5 @@
 /**
- * The limits that keep one command within the member's memory budget (`#node/config/budget.ts`).
+ * The limits that keep one command within the member's memory budget (`#protocol/config/budget.ts`).
  *
  * The general check before a command runs (`#node/session/admission.ts`) detects only that `maxmemory` is already
  * reached. That is enough for most commands, because the size of their request bounds what they add. A command that can
@@ -8,7 +8,7 @@
 import { MAX_SERIES_COUNT } from '#node/keyspace/effects/effects.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { maxHeldBytes } from '#node/keyspace/memory/memory-use.ts';
-import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
+import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import type { CommandContext } from './spec.ts';
 
 /** The maximum sizes, all in bytes. */

@@ -1,6 +1,6 @@
 /** The interface through which commands access the member that runs them. `#node/shard` implements it. */
-import type { AclLog } from '#node/acl/log.ts';
-import type { UserTable } from '#node/acl/users.ts';
+import type { AclLog } from '#protocol/acl/log.ts';
+import type { UserTable } from '#protocol/acl/users.ts';
 import type { Subscriber, Subscriptions } from '#node/pubsub/subscriptions.ts';
 import type { SearchService } from '#node/search/distributed/service.ts';
 import type { CommandIndex } from './command-index.ts';

@@ -3,9 +3,9 @@
  * again at EXEC. ACL DRYRUN checks without running the command.
  */
 import { fromLatin1 } from '#base/bytes.ts';
-import type { Selector } from '#node/acl/selector.ts';
-import type { User } from '#node/acl/users.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { Selector } from '#protocol/acl/selector.ts';
+import type { User } from '#protocol/acl/users.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 import { accessOf, type CommandEntry, keyFlags } from './command-index.ts';
 import { extractKeys, KeyPositions } from './keys.ts';
 import type { CommandSpec } from './spec.ts';

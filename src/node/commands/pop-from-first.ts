@@ -1,5 +1,5 @@
 /** Parses the key count and the COUNT option of LMPOP, ZMPOP, BLMPOP and BZMPOP. */
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import type { CommandContext } from './spec.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
+import { REDIS_CATALOG } from '#protocol/acl/redis-commands.ts';
 import { OPEN_USER, type TestClient, TestHost } from '#node/session/testing/host.ts';
 import { CommandIndex } from './command-index.ts';
 import { admittedCommands } from './table.ts';

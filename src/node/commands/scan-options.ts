@@ -1,6 +1,6 @@
 /** Parses the cursor and options of SCAN, SSCAN, HSCAN and ZSCAN. */
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import type { CommandContext } from './spec.ts';
 
 const UINT64_MAX = 0xffff_ffff_ffff_ffffn;

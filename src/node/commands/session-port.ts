@@ -2,9 +2,9 @@
  * The interface through which commands read and change the state of their connection. `#node/session` implements it.
  */
 
-import type { User } from '#node/acl/users.ts';
+import type { User } from '#protocol/acl/users.ts';
 import type { Subscribed, SubscriptionKind } from '#node/pubsub/subscriptions.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 import type { BlockedCommand } from './blocked-command.ts';
 import type { TrackingMode, TrackingState } from './connection/tracking-mode.ts';
 import type { CommandLimits } from './memory-limits.ts';

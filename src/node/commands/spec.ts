@@ -8,8 +8,8 @@
  * COMMAND, COMMAND DOCS and key specifications, but the descriptive text is our own.
  */
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { NodePort } from './node-port.ts';
 import type { SessionPort } from './session-port.ts';
 

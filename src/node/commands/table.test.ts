@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { MODULE_COMMANDS, REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
+import { MODULE_COMMANDS, REDIS_COMMANDS } from '#protocol/acl/redis-commands.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
 import type { CommandSpec, KeySpec } from '#node/commands/spec.ts';
-import { Arguments } from '#node/resp/arguments.ts';
+import { Arguments } from '#protocol/resp/arguments.ts';
 import { accessOf, CommandIndex } from './command-index.ts';
 import type { CheckedCommand } from './permissions.ts';
 import { COMMANDS } from './table.ts';

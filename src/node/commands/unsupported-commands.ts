@@ -3,9 +3,9 @@
  * result for them as Redis.
  */
 import { invariant } from '#base/invariant.ts';
-import type { CommandCatalog } from '#node/acl/catalog.ts';
-import { MODULE_COMMANDS, REDIS_COMMANDS } from '#node/acl/redis-commands.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { CommandCatalog } from '#protocol/acl/catalog.ts';
+import { MODULE_COMMANDS, REDIS_COMMANDS } from '#protocol/acl/redis-commands.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 import type { CheckedCommand } from './permissions.ts';
 import type { ChannelSpec, KeyFlag, KeySpec } from './spec.ts';
 

@@ -9,8 +9,8 @@
  * - An entry that holds complete units is decoded without allocation.
  */
 import { ByteWriter } from '#base/bytes.ts';
-import type { SlotRange } from '#node/cluster/descriptor.ts';
-import { type Entry, FORMAT_LEVEL, levelOf } from '#node/raft/entry.ts';
+import type { SlotRange } from '#protocol/slots/descriptor.ts';
+import { type Entry, FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
 import type { SnapshotHead } from '#node/snapshot/format.ts';
 import { FeedError } from './errors.ts';
 import {

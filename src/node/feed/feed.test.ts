@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ByteWriter, hex, text, utf8 } from '#base/bytes.ts';
-import { encodeMigrationEntry } from '#node/migration/entries.ts';
-import { type Entry, ENTRY_NOOP, FORMAT_LEVEL } from '#node/raft/entry.ts';
+import { encodeMigrationEntry } from '#protocol/slots/entries.ts';
+import { type Entry, ENTRY_NOOP, FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import { encodeFrames, FrameCursor, positionOf } from './frames.ts';
 import {
   encodeEffects,

@@ -6,7 +6,7 @@
  * contains password hashes.
  */
 import { ByteWriter } from '#base/bytes.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import { xxh32 } from '#node/snapshot/checksum.ts';
 import { FeedError } from './errors.ts';
 import { EFFECTS_HEADER_BYTES, KIND_EFFECTS, KIND_SETTINGS } from './payload.ts';

@@ -7,14 +7,14 @@
  * first entry has only the first flag, and the last entry only the last. None of them is applied before the last is
  * committed, so an execution unit stays atomic (rule W4 in docs/internals/write-path.md).
  *
- * A new entry kind gets a new format level (`#node/raft/entry.ts`) and is proposed only after every member has declared
- * that it reads that level ({@link FormatNegotiation}). New content in an existing kind must follow an entry that
- * announces its level ({@link KIND_LEVEL_2} and above).
+ * A new entry kind gets a new format level (`#protocol/log/entry.ts`) and is proposed only after every member has
+ * declared that it reads that level ({@link FormatNegotiation}). New content in an existing kind must follow an entry
+ * that announces its level ({@link KIND_LEVEL_2} and above).
  */
 import { ByteReader, ByteWriter, text, utf8 } from '#base/bytes.ts';
-import type { TokenTrust } from '#node/acl/login.ts';
-import type { UserDefinition } from '#node/acl/users.ts';
-import { decodeSlots, encodeSlots, type SlotRange } from '#node/cluster/descriptor.ts';
+import type { TokenTrust } from '#protocol/acl/login.ts';
+import type { UserDefinition } from '#protocol/acl/users.ts';
+import { decodeSlots, encodeSlots, type SlotRange } from '#protocol/slots/descriptor.ts';
 
 export const KIND_EFFECTS = 2;
 export const KIND_SETTINGS = 3;
@@ -45,11 +45,11 @@ export const LEVEL_KINDS = [
   KIND_LEVEL_3,
   KIND_LEVEL_2,
 ];
-/** Starts a new generation with one surviving member, and lists the shard's slots (`#node/migration/entries.ts`). */
+/** Starts a new generation with one surviving member, and lists the shard's slots (`#protocol/slots/entries.ts`). */
 export const KIND_GENERATION = 0x51;
-/** A state change of a slot migration (`#node/migration/entries.ts`). */
+/** A state change of a slot migration (`#protocol/slots/entries.ts`). */
 export const KIND_MIGRATION = 0x41;
-/** A chunk of the keys of imported slots (`#node/migration/entries.ts`). */
+/** A chunk of the keys of imported slots (`#protocol/slots/entries.ts`). */
 export const KIND_MIGRATION_PIECE = 0x42;
 
 export const FIRST_PART = 1;

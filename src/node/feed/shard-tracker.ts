@@ -2,9 +2,9 @@
  * Follows a shard's log outside a member. It connects the shared decoder to a migration ledger of its own, and tracks
  * the shard's time, slots and open migrations.
  */
-import type { SlotRange } from '#node/cluster/descriptor.ts';
-import { Ledger, type MigratingKeys, type OwnedSlots } from '#node/migration/ledger.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import type { SlotRange } from '#protocol/slots/descriptor.ts';
+import { Ledger, type MigratingKeys, type OwnedSlots } from '#protocol/slots/ledger.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import { type DecoderStart, type EffectsSink, EntryDecoder } from './decoder.ts';
 import { FeedError } from './errors.ts';
 import type { CheckpointDigest } from './payload.ts';

@@ -8,7 +8,7 @@ import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import type { Persist } from '#node/raft/raft.ts';
 import { KeyRing, NO_KEYS } from './cipher.ts';
 import { parseKeys } from './key-file.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import type { Persist } from '#node/raft/raft.ts';
 import type { Log } from './log.ts';
 import { openLog } from './open.ts';

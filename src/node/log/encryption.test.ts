@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { expect, test } from 'vitest';
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import { type FileCipher, KeyRing, NO_KEYS } from './cipher.ts';
 import { BATCH_ALIGNMENT, BATCH_HEADER_BYTES, SEGMENT_HEADER_BYTES } from './format.ts';
 import { parseKeys } from './key-file.ts';

@@ -1,7 +1,7 @@
 /** Tests the log and the snapshot files on a disk that fails, hangs or is full. */
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import type { Log } from './log.ts';
 import { openLog } from './open.ts';
 import type { LogOptions, RecoveredLog } from './options.ts';

@@ -8,7 +8,7 @@
  */
 
 import { invariant } from '#base/invariant.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import { checksum } from './checksum.ts';
 import { type FileCipher, type KeyRing, TAG_BYTES } from './cipher.ts';
 import { LogCorruptionError, LogVersionError } from './errors.ts';

@@ -13,7 +13,7 @@ import path from 'node:path';
 import { text, utf8 } from '#base/bytes.ts';
 
 import { invariant } from '#base/invariant.ts';
-import { FORMAT_LEVEL } from '#node/raft/entry.ts';
+import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import type { HardState } from '#node/raft/hard-state.ts';
 import { checksum } from './checksum.ts';
 import { LogCorruptionError, LogVersionError } from './errors.ts';

@@ -12,7 +12,7 @@
  */
 import { performance } from 'node:perf_hooks';
 import { invariant } from '#base/invariant.ts';
-import { type Entry, levelOf } from '#node/raft/entry.ts';
+import { type Entry, levelOf } from '#protocol/log/entry.ts';
 import type { HardState } from '#node/raft/hard-state.ts';
 import type { Persist } from '#node/raft/raft.ts';
 import type { Disk, FeedLog } from '#node/shard/ports.ts';

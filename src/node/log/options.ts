@@ -1,6 +1,6 @@
 /** The public types of the log module: the options for opening a log, and the state that recovery returns. */
 import type { Clock } from '#base/clock.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import type { HardState } from '#node/raft/hard-state.ts';
 import type { KeyRing } from './cipher.ts';
 import type { Files } from './files.ts';

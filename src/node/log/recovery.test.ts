@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { expect, test } from 'vitest';
-import { type Entry, FORMAT_LEVEL } from '#node/raft/entry.ts';
+import { type Entry, FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import { LogCorruptionError } from './errors.ts';
 import { BATCH_ALIGNMENT, BATCH_HEADER_BYTES, SEGMENT_HEADER_BYTES, alignUp } from './format.ts';
 import { HARD_STATE_FILE, SLOT_BYTES } from './hard-state-file.ts';

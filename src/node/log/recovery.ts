@@ -13,8 +13,8 @@
  */
 import { randomInt } from 'node:crypto';
 import path from 'node:path';
-import type { Entry } from '#node/raft/entry.ts';
-import { ENTRY_CONFIG } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
+import { ENTRY_CONFIG } from '#protocol/log/entry.ts';
 import { isEncryptedHeader } from './cipher.ts';
 import { LogCorruptionError } from './errors.ts';
 import type { Files } from './files.ts';

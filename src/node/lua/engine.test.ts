@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { fromLatin1, latin1, utf8 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
-import { Arguments } from '#node/resp/arguments.ts';
+import { Arguments } from '#protocol/resp/arguments.ts';
 import { LuaEngine, type LuaHost, type LuaOutcome } from './engine.ts';
 import { luaProgram } from './testing/program.ts';
 

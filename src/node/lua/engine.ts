@@ -8,8 +8,8 @@
 import { latin1, text, utf8 } from '#base/bytes.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { writeDouble } from '#node/resp/double.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { writeDouble } from '#protocol/resp/double.ts';
 
 /** The services that scripts use outside the interpreter. */
 export interface LuaHost {

@@ -24,7 +24,7 @@
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { unreachable } from '#base/invariant.ts';
-import { readSpan, type Span, writeSpan } from './entries.ts';
+import { readSpan, type Span, writeSpan } from '#protocol/slots/entries.ts';
 
 interface Named {
   /** The source shard. Together with `number`, it identifies the migration. */

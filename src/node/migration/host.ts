@@ -1,7 +1,7 @@
 /** Declares the interfaces through which slot migration uses its member. */
 import type { ByteWriter } from '#base/bytes.ts';
 import type { MigrationFrame, Offer } from './frames.ts';
-import type { Ledger, MigratingKeys } from './ledger.ts';
+import type { Ledger, MigratingKeys } from '#protocol/slots/ledger.ts';
 
 /** Copies slots as effects while they change (`#node/keyspace/transfer/slot-copy.ts`). */
 export interface Copy {

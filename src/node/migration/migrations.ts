@@ -8,10 +8,10 @@
  * its target.
  */
 import { generationOf } from '#base/generation.ts';
-import { encodeMigrationEntry, type Span } from './entries.ts';
+import { encodeMigrationEntry, type Span } from '#protocol/slots/entries.ts';
 import { decodeFrame } from './frames.ts';
 import type { MigrationHost } from './host.ts';
-import type { ExportRecord } from './ledger.ts';
+import type { ExportRecord } from '#protocol/slots/ledger.ts';
 import { SlotExport, type ExportSlice } from './slot-export.ts';
 import { SlotImports } from './slot-imports.ts';
 import { RETRANSMIT_MS } from './timing.ts';

@@ -23,7 +23,7 @@
 import { ByteWriter } from '#base/bytes.ts';
 import { unreachable } from '#base/invariant.ts';
 import { DigestRound } from './digest-round.ts';
-import { encodeMigrationEntry, type Span } from './entries.ts';
+import { encodeMigrationEntry, type Span } from '#protocol/slots/entries.ts';
 import type { MigrationFrame } from './frames.ts';
 import type { Copy, MigrationHost } from './host.ts';
 import { Throttle } from './throttle.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decodePiece } from './entries.ts';
+import { decodePiece } from '#protocol/slots/entries.ts';
 import { SlotImports } from './slot-imports.ts';
 import { testHost } from './testing/host.ts';
 

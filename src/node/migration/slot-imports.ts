@@ -7,7 +7,7 @@
  * stops responding.
  */
 import { stepDigest } from './digest-round.ts';
-import { encodeMigrationEntry, encodePiece, type MigrationEntry } from './entries.ts';
+import { encodeMigrationEntry, encodePiece, type MigrationEntry } from '#protocol/slots/entries.ts';
 import type {
   Digests,
   MigrationFrame,
@@ -17,7 +17,7 @@ import type {
   DecisionFrame,
 } from './frames.ts';
 import type { Digesting, MigrationHost } from './host.ts';
-import { importKey, type ImportRecord } from './ledger.ts';
+import { importKey, type ImportRecord } from '#protocol/slots/ledger.ts';
 import { RETRANSMIT_MS } from './timing.ts';
 
 /** The target sends `ask` after the source has been silent for this long. */

@@ -1,6 +1,6 @@
 /** Encodes Pub/Sub messages and subscription confirmations as RESP2 or RESP3. */
 import { copyBytes, viewOf } from '#base/copy.ts';
-import { ReplyWriter } from '#node/resp/reply.ts';
+import { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { SubscriptionKind } from './subscriptions.ts';
 
 /** The command name prefix of each subscription kind. */

@@ -6,7 +6,7 @@
  */
 import { ByteReader, type ByteWriter, latin1 } from '#base/bytes.ts';
 import { invariant, unreachable } from '#base/invariant.ts';
-import type { Entry } from './entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import { decodeMembership, encodeMembership } from './membership.ts';
 import type { Append, Message, Offer } from './message.ts';
 

@@ -7,7 +7,7 @@
  */
 import { invariant } from '#base/invariant.ts';
 import { Durability } from './durability.ts';
-import { ENTRY_CONFIG, type Entry } from './entry.ts';
+import { ENTRY_CONFIG, type Entry } from '#protocol/log/entry.ts';
 import type { HardState } from './hard-state.ts';
 import type { Leadership } from './leader/leadership.ts';
 import { Tally } from './leader/quorum.ts';

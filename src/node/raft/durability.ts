@@ -10,7 +10,7 @@
  * log (a restart) and that change is not yet durable.
  */
 import { invariant } from '#base/invariant.ts';
-import { type Entry, entryBytes } from './entry.ts';
+import { type Entry, entryBytes } from '#protocol/log/entry.ts';
 import type { HardState } from './hard-state.ts';
 import type { Message } from './message.ts';
 import type { Persist } from './ready.ts';

@@ -1,6 +1,6 @@
 /** Tests log compaction, and snapshot installation on members that need compacted entries (SPEC R12, R13). */
 import { expect, test } from 'vitest';
-import { ENTRY_CONFIG } from './entry.ts';
+import { ENTRY_CONFIG } from '#protocol/log/entry.ts';
 import { encodeMembership } from './membership.ts';
 import { Raft } from './raft.ts';
 import type { SnapshotMeta } from './snapshot.ts';

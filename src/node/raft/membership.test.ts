@@ -1,6 +1,6 @@
 /** Tests membership changes (SPEC R8): computing a change, the rules for proposing one, and its effect on members. */
 import { expect, test } from 'vitest';
-import { ENTRY_CONFIG } from './entry.ts';
+import { ENTRY_CONFIG } from '#protocol/log/entry.ts';
 import {
   changeMembership,
   decodeMembership,

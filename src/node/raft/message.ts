@@ -6,7 +6,7 @@
  * candidate would campaign. `sentMs` is the leader's monotonic time in milliseconds, which followers echo without
  * interpreting it. Clocks of different members are never compared.
  */
-import type { Entry } from './entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import type { SnapshotMeta } from './snapshot.ts';
 
 /** The `sentMs` of a reply to a leader of an earlier term. Such a reply acknowledges and promises nothing. */

@@ -6,7 +6,7 @@
 import { firstTermOf, generationOf } from '#base/generation.ts';
 import { invariant } from '#base/invariant.ts';
 import type { Core } from './core.ts';
-import { ENTRY_CONFIG } from './entry.ts';
+import { ENTRY_CONFIG } from '#protocol/log/entry.ts';
 import { encodeMembership } from './membership.ts';
 
 /**

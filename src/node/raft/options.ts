@@ -1,7 +1,7 @@
 /** Defines and validates the options and the recovered disk state with which a member's Raft core starts. */
 import { invariant } from '#base/invariant.ts';
 import type { Prng } from '#base/prng.ts';
-import type { Entry } from './entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import type { HardState } from './hard-state.ts';
 import type { Membership } from './membership.ts';
 import { logContinuesFrom, type SnapshotMeta } from './snapshot.ts';

@@ -1,7 +1,7 @@
 /** Tests the in-memory Raft log and its fallback to reading from disk. */
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
-import type { Entry } from './entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import { Tally, majorityOf } from './leader/quorum.ts';
 import { RaftLog } from './raft-log.ts';
 import { SimulatedDisk } from './testing/simulated-disk.ts';

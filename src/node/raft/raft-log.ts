@@ -11,7 +11,7 @@
  * leaves the cache.
  */
 import { invariant } from '#base/invariant.ts';
-import { type Entry, entryBytes } from './entry.ts';
+import { type Entry, entryBytes } from '#protocol/log/entry.ts';
 import type { LogReader, Recovered } from './options.ts';
 import { PayloadPool } from './payload-pool.ts';
 

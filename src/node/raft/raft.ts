@@ -10,7 +10,7 @@
 import { invariant, unreachable } from '#base/invariant.ts';
 import { Core, type Role } from './core.ts';
 import * as election from './election.ts';
-import { ENTRY_CONFIG, ENTRY_KIND_MAX } from './entry.ts';
+import { ENTRY_CONFIG, ENTRY_KIND_MAX } from '#protocol/log/entry.ts';
 import * as follower from './follower.ts';
 import type { HardState } from './hard-state.ts';
 import * as snapshots from './install.ts';

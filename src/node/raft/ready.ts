@@ -3,7 +3,7 @@
  * apply and a snapshot to fetch. The caller may process these four parts in any order, because the core holds back a
  * message until the writes that it depends on are durable.
  */
-import type { Entry } from './entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import type { HardState } from './hard-state.ts';
 import type { Message } from './message.ts';
 import type { SnapshotOffer } from './snapshot.ts';

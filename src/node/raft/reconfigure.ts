@@ -4,7 +4,7 @@
  * disjoint majorities could each elect a leader (the single-server change bug found in Raft in 2015).
  */
 import type { Core } from './core.ts';
-import { ENTRY_CONFIG } from './entry.ts';
+import { ENTRY_CONFIG } from '#protocol/log/entry.ts';
 import { appendOwn, isCaughtUp } from './leader/leader.ts';
 import { majorityOf } from './leader/quorum.ts';
 import {

@@ -5,7 +5,7 @@
 import { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
-import { DOUBLE_BYTES, writeDouble } from '#node/resp/double.ts';
+import { DOUBLE_BYTES, writeDouble } from '#protocol/resp/double.ts';
 
 /** {@link writeDouble} writes integers of up to this many bits without an exponent. */
 const PLAIN_BITS = 52;

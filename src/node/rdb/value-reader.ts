@@ -5,7 +5,7 @@
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
-import { parseAnyDouble } from '#node/resp/number.ts';
+import { parseAnyDouble } from '#protocol/resp/number.ts';
 import { ensure, TooLargeError } from './damage.ts';
 import { Intset } from './encodings/intset.ts';
 import { Listpack } from './encodings/listpack.ts';

@@ -2,9 +2,9 @@
  * Writes the replies to SENTINEL, ROLE and INFO on the Sentinel port, with the fields of Redis Sentinel that apply to a
  * shard.
  */
-import { nodeIdOf } from '#node/cluster/descriptor.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import { nodeIdOf } from '#protocol/slots/descriptor.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { Instance, ShardView } from './shard-view.ts';
 
 type Fields = readonly (readonly [string, string | number])[];

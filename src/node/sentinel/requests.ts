@@ -1,10 +1,10 @@
 /** Implements the commands that clients send to the Sentinel port. */
 import { fromLatin1 } from '#base/bytes.ts';
-import { nodeIdOf } from '#node/cluster/descriptor.ts';
+import { nodeIdOf } from '#protocol/slots/descriptor.ts';
 import { writeConfirmation } from '#node/pubsub/message.ts';
 import { type SubscriptionKind, Subscriptions } from '#node/pubsub/subscriptions.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { unknownCommand, unknownSubcommand } from '#node/session/checks.ts';
 import { ABOUT_MASTER, infoText, writeAddress, writeMasters, writeRole } from './answers.ts';
 import type { SentinelClient } from './sentinel-client.ts';

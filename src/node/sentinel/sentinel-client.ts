@@ -1,8 +1,8 @@
 /** Handles one client connection on the Sentinel port: its requests, in order, and its subscriptions. */
 import { Subscribed } from '#node/pubsub/subscriptions.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { RequestDecoder } from '#node/resp/decoder.ts';
-import { ReplyWriter } from '#node/resp/reply.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { RequestDecoder } from '#protocol/resp/decoder.ts';
+import { ReplyWriter } from '#protocol/resp/reply.ts';
 import {
   connectionBytes,
   type MemoryShare,

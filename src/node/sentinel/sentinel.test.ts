@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { latin1, utf8 } from '#base/bytes.ts';
-import type { MemberDescriptor, ShardDescriptor } from '#node/cluster/descriptor.ts';
+import type { MemberDescriptor, ShardDescriptor } from '#protocol/slots/descriptor.ts';
 import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection } from '#node/shard/ports.ts';
 import { Sentinel } from './sentinel.ts';

@@ -7,7 +7,7 @@
  */
 import { fromLatin1, latin1, utf8 } from '#base/bytes.ts';
 import type { Clock } from '#base/clock.ts';
-import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
+import type { ShardDescriptor } from '#protocol/slots/descriptor.ts';
 import { type LinksDown, NO_LINKS_DOWN } from '#node/cluster/links-down.ts';
 import { messageOf, patternMessageOf } from '#node/pubsub/message.ts';
 import { type SubscriptionKind, Subscriptions } from '#node/pubsub/subscriptions.ts';

@@ -9,7 +9,7 @@ import {
   nodeIdOf,
   SENTINEL_LISTENER,
   type ShardDescriptor,
-} from '#node/cluster/descriptor.ts';
+} from '#protocol/slots/descriptor.ts';
 import type { LinksDown } from '#node/cluster/links-down.ts';
 
 /** One server, or one Sentinel. */

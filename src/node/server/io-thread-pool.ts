@@ -1,8 +1,8 @@
 /** Decides how many I/O threads a data member gets, from its options, CPUs and memory. */
 import { availableParallelism } from 'node:os';
 import type { Logger } from 'pino';
-import { affordableIoThreads } from '#node/config/budget.ts';
-import type { Options } from '#node/config/options.ts';
+import { affordableIoThreads } from '#protocol/config/budget.ts';
+import type { Options } from '#protocol/config/options.ts';
 import type { Transport } from '#node/io/transport.ts';
 import { IoThreadPool, ioThreadSettings } from '#node/io-threads/pool.ts';
 import type { TlsFiles } from '#node/net/tls-files.ts';

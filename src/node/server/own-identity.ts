@@ -1,7 +1,7 @@
 /** Builds the identity that a member announces to its peers. */
-import type { Options } from '#node/config/options.ts';
+import type { Options } from '#protocol/config/options.ts';
 import type { PeerIdentity } from '#node/net/hello.ts';
-import { FORMAT_LEVEL } from '#node/raft/entry.ts';
+import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import { sentinelPortOf } from './sentinel-port.ts';
 
 export function ownIdentity(options: Options, clusterId: string, memberId: string): PeerIdentity {

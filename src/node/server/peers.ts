@@ -8,10 +8,10 @@ import { unreachable } from '#base/invariant.ts';
 import { type LinksDown, NO_LINKS_DOWN, OFFLINE_TIMEOUTS } from '#node/cluster/links-down.ts';
 import { Prng } from '#base/prng.ts';
 import type { BootstrapRecord, PeerHint } from '#node/admin/handler.ts';
-import { type Endpoint, endpointOf } from '#node/cluster/descriptor.ts';
+import { type Endpoint, endpointOf } from '#protocol/slots/descriptor.ts';
 import { Gossip } from '#node/cluster/gossip.ts';
 import { SlotMap } from '#node/cluster/slot-map.ts';
-import type { Options } from '#node/config/options.ts';
+import type { Options } from '#protocol/config/options.ts';
 import {
   type HostedProgram,
   type HeartbeatEvent,

@@ -2,10 +2,10 @@
 import type { Clock } from '#base/clock.ts';
 import type { AdminNode } from '#node/admin/member-admin.ts';
 import { MetricRing } from '#node/admin/metrics/history.ts';
-import type { MetricsSample } from '#node/admin/metrics/metrics.ts';
+import type { MetricsSample } from '#monitoring/metrics/metrics.ts';
 import { Metrics } from '#node/admin/metrics/registry.ts';
 import { ProbeServer, type ProbeSource } from '#node/admin/probes.ts';
-import type { Options } from '#node/config/options.ts';
+import type { Options } from '#protocol/config/options.ts';
 
 export interface ProbeServerParts {
   readonly node: Pick<AdminNode, 'member'>;

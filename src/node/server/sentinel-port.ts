@@ -2,10 +2,10 @@
 import type { Logger } from 'pino';
 import type { Clock } from '#base/clock.ts';
 import { invariant } from '#base/invariant.ts';
-import { SENTINEL_LISTENER } from '#node/cluster/descriptor.ts';
+import { SENTINEL_LISTENER } from '#protocol/slots/descriptor.ts';
 import type { SlotMap } from '#node/cluster/slot-map.ts';
 import { engineOf } from '#node/commands/server/version.ts';
-import type { Options } from '#node/config/options.ts';
+import type { Options } from '#protocol/config/options.ts';
 import type { Transport } from '#node/io/transport.ts';
 import { ClientListener } from '#node/net/clients.ts';
 import type { TlsFiles } from '#node/net/tls-files.ts';

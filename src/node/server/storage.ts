@@ -12,7 +12,7 @@ import { Histogram } from '#base/histogram.ts';
 import { invariant } from '#base/invariant.ts';
 import type { AdminNode } from '#node/admin/member-admin.ts';
 import { SyncMedian } from '#node/admin/metrics/sync-median.ts';
-import type { Options } from '#node/config/options.ts';
+import type { Options } from '#protocol/config/options.ts';
 import type { IoPath } from '#node/io/transport.ts';
 import { NO_KEYS } from '#node/log/cipher.ts';
 import { KeyFile } from '#node/log/key-file.ts';

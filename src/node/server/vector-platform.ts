@@ -3,8 +3,8 @@ import { randomInt } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import type { Logger } from 'pino';
-import { affordableIoThreads } from '#node/config/budget.ts';
-import type { Options } from '#node/config/options.ts';
+import { affordableIoThreads } from '#protocol/config/budget.ts';
+import type { Options } from '#protocol/config/options.ts';
 import { LinkPool } from '#node/vector-threads/pool.ts';
 import type { VectorPlatform } from '#node/vectors/platform.ts';
 

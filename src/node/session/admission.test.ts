@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
-import { UserTable } from '#node/acl/users.ts';
+import { UserTable } from '#protocol/acl/users.ts';
 import { APP_USER, CLOSED_DEFAULT, OPEN_USER, slotOfText, TestHost } from './testing/host.ts';
 
 test('admission checks the command name, the arity and the permissions, in that order', () => {

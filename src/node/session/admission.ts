@@ -4,8 +4,8 @@
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import {
   CROSS_SLOT,
   growsLongKey,

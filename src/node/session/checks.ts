@@ -6,8 +6,8 @@ import type { CommandLimits } from '#node/commands/memory-limits.ts';
 import type { AdmittedKeys } from '#node/keyspace/admitted-keys.ts';
 import { hasPrefix } from '#node/keyspace/databases.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import type { Transaction } from './transaction.ts';
 
 /** The command names no key. */

@@ -15,14 +15,14 @@
  * the replies that no longer have to wait.
  */
 import type { Clock } from '#base/clock.ts';
-import type { AclLog } from '#node/acl/log.ts';
-import type { UserTable } from '#node/acl/users.ts';
+import type { AclLog } from '#protocol/acl/log.ts';
+import type { UserTable } from '#protocol/acl/users.ts';
 import type { BlockedCommand } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { CommandLimits } from '#node/commands/memory-limits.ts';
 import type { NodePort } from '#node/commands/node-port.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { SearchService } from '#node/search/distributed/service.ts';
 import type { ClientMemory } from './connection/client-memory.ts';
 import type { Logins } from './connection/logins.ts';

@@ -1,7 +1,7 @@
 /** Decides whether a write must wait until search indexes have caught up with earlier writes. */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 import type { SearchService } from '#node/search/distributed/service.ts';
 
 const keys = new KeyPositions();

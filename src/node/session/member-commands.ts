@@ -3,7 +3,7 @@
  * are exceptions, because they inspect or control the member that receives them.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 
 /** DEBUG subcommands that only the primary can run. */
 const DEBUG_OF_PRIMARY = ['POPULATE', 'RELOAD', 'LOADAOF', 'SET-DISABLE-DENY-SCRIPTS'];

@@ -3,7 +3,7 @@ import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { NodePort } from '#node/commands/node-port.ts';
 import { SHA1_LENGTH } from '#node/commands/scripting/scripts-port.ts';
 import { SCRIPT_FLAGS } from '#node/lua/engine.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 import type { ClientState } from './connection/client-state.ts';
 import type { ShardState } from './host.ts';
 

@@ -1,8 +1,8 @@
 /** Prefetches the keys of pipelined commands that have arrived but have not run yet. */
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { MAX_PREFETCH_KEYS } from '#node/keyspace/prefetch.ts';
-import { Arguments } from '#node/resp/arguments.ts';
-import type { RequestDecoder } from '#node/resp/decoder.ts';
+import { Arguments } from '#protocol/resp/arguments.ts';
+import type { RequestDecoder } from '#protocol/resp/decoder.ts';
 
 /** The number of commands between two prefetches. A power of two. */
 export const PREFETCH_EVERY = MAX_PREFETCH_KEYS;

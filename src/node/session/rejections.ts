@@ -5,8 +5,8 @@
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { checkPermissions, type DeniedAt, describeDenial } from '#node/commands/permissions.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS, PROTOCOL_ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS, PROTOCOL_ERRORS } from '#protocol/resp/errors.ts';
 import { errorCode, unknownCommand } from './checks.ts';
 import type { ClientState } from './connection/client-state.ts';
 import { LEAVES_AT_ONCE } from './connection/pending-replies.ts';

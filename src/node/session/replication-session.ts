@@ -1,6 +1,6 @@
 /** The session in which a following shard runs its source's commands. It has all permissions and never blocks. */
 import { invariant } from '#base/invariant.ts';
-import { DEFAULT_USER, type User, UserTable } from '#node/acl/users.ts';
+import { DEFAULT_USER, type User, UserTable } from '#protocol/acl/users.ts';
 import type { ClientConnection } from './connection/connection.ts';
 import { Session, type SessionHost } from './session.ts';
 

@@ -1,6 +1,6 @@
 /**
  * Counts the commands that this member has run, for INFO and metrics. The arrays are indexed by command ID (see
- * `#node/acl/catalog.ts`), so counting costs one addition.
+ * `#protocol/acl/catalog.ts`), so counting costs one addition.
  */
 import { Latencies } from './latencies.ts';
 

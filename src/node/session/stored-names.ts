@@ -8,7 +8,7 @@ import { copyBytes, viewOf } from '#base/copy.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
 import { PREFIX_LENGTH, PREFIXES } from '#node/keyspace/databases.ts';
-import { Arguments } from '#node/resp/arguments.ts';
+import { Arguments } from '#protocol/resp/arguments.ts';
 
 /** A larger buffer is not kept for the next command. */
 const KEPT_BYTES = 64 * 1024;

@@ -6,7 +6,7 @@ import { HEAP_BYTES_PER_KEY } from '#node/commands/memory-limits.ts';
 import { storedNameIn, clientNameStart, physicalDbOfKey } from '#node/keyspace/databases.ts';
 import { COMPACT_LEVEL } from '#node/keyspace/effects/effects.ts';
 import type { Keyspace, WatchToken } from '#node/keyspace/keyspace.ts';
-import { Arguments } from '#node/resp/arguments.ts';
+import { Arguments } from '#protocol/resp/arguments.ts';
 
 /** The cost of a queued argument besides its bytes: its position here, and its overhead once it is stored. */
 const ARGUMENT_BYTES = 24;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withDefaults } from '#node/config/arguments.ts';
+import { withDefaults } from '#protocol/config/arguments.ts';
 import { memberOptionsOf } from './configure.ts';
 
 const OPTIONS = withDefaults({ member: 'a', shard: '0001', cluster: 'shop', dataDir: '/data' });

@@ -2,9 +2,9 @@
 import type { CommandLimits } from '#node/commands/memory-limits.ts';
 import { ServerSettings } from '#node/commands/server/settings.ts';
 import { engineOf } from '#node/commands/server/version.ts';
-import { budgetOf, type MemoryBudget } from '#node/config/budget.ts';
-import type { Options } from '#node/config/options.ts';
-import { printParameters, withParameters } from '#node/config/parameters.ts';
+import { budgetOf, type MemoryBudget } from '#protocol/config/budget.ts';
+import type { Options } from '#protocol/config/options.ts';
+import { printParameters, withParameters } from '#protocol/config/parameters.ts';
 import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
 import type { EncodingLimits } from '#node/keyspace/encodings.ts';
 import type { RaftOptions } from '#node/raft/options.ts';

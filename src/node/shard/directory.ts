@@ -8,8 +8,8 @@
  * members, and these have declared their kind in their hello. Names serve for display and to look up the host that is
  * advertised to clients.
  */
-import { CLIENT_LISTENER, SENTINEL_LISTENER } from '#node/cluster/descriptor.ts';
-import type { Endpoint, MemberDescriptor, ShardDescriptor } from '#node/cluster/descriptor.ts';
+import { CLIENT_LISTENER, SENTINEL_LISTENER } from '#protocol/slots/descriptor.ts';
+import type { Endpoint, MemberDescriptor, ShardDescriptor } from '#protocol/slots/descriptor.ts';
 import type { LinksDown } from '#node/cluster/links-down.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import { EXTERNAL_LISTENER } from '#node/session/connection/connection.ts';

@@ -2,9 +2,9 @@
  * Defines the interface through which the components of a member access it. Each component declares the properties and
  * methods that it needs with TypeScript's `Pick`; `member.ts` implements and documents them.
  */
-import type { UserTable } from '#node/acl/users.ts';
+import type { UserTable } from '#protocol/acl/users.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { Ledger } from '#node/migration/ledger.ts';
+import type { Ledger } from '#protocol/slots/ledger.ts';
 import type { Migrations } from '#node/migration/migrations.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import type { VectorStore } from '#node/vectors/store.ts';

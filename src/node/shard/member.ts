@@ -14,11 +14,11 @@
  * - After a step-down, nothing that the member computed from the keyspace as primary is sent (W6). role.ts handles the
  *   other consequences of a role change.
  */
-import type { UserTable } from '#node/acl/users.ts';
+import type { UserTable } from '#protocol/acl/users.ts';
 import { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { MembershipChange, MembershipRefusal } from '#node/raft/membership.ts';
 import { Raft, type Recovered } from '#node/raft/raft.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { VectorStore } from '#node/vectors/store.ts';
 import { ServingHost } from './clients/serving.ts';
 import { type RefusedUser, usersOf } from './clients/users.ts';

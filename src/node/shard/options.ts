@@ -1,6 +1,6 @@
 /** Defines what a member receives at startup: its options, its limits and its I/O interfaces (`ports.ts`). */
 import type { Clock } from '#base/clock.ts';
-import type { AuditPort, TokenPort } from '#node/acl/login.ts';
+import type { AuditPort, TokenPort } from '#protocol/acl/login.ts';
 import type { LinksDown } from '#node/cluster/links-down.ts';
 import type { SlotMap } from '#node/cluster/slot-map.ts';
 import type { CommandIndex } from '#node/commands/command-index.ts';

@@ -2,7 +2,7 @@
  * Defines the interfaces through which a member does all its I/O: disk, snapshot files, clients, peers and the
  * heartbeat thread. `#node/log` and `#node/net` implement them for a real machine, and `test/sim` for a simulated one.
  */
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import type { Persist } from '#node/raft/raft.ts';
 import type { ClientConnection } from '#node/session/connection/connection.ts';
 

@@ -1,6 +1,6 @@
 /** Specifies the pod of a cluster's archiver. */
 import type { BackupLocation } from '#api/backups.ts';
-import type { ArchiverConfig } from '#backup/catalog/archiver.ts';
+import type { ArchiverConfig } from '#protocol/backup/archiver.ts';
 import { accessTo, recordLocation } from './backup-location.ts';
 import { backupEgress, type Locations } from './backup-pod.ts';
 import type { CompanionSpec } from './companion.ts';

@@ -19,7 +19,7 @@ import {
 } from '#api/names.ts';
 import type { ObjectMeta, OwnerReference } from '#api/object.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
-import type { ClusterAccess, ShardAccess, Task } from '#backup/catalog/task.ts';
+import type { ClusterAccess, ShardAccess, Task } from '#protocol/backup/task.ts';
 import { locationLabels } from './backup-location.ts';
 import { backupEgress, backupPodSpec, backupResources } from './backup-pod.ts';
 import { contentHash } from './content-hash.ts';

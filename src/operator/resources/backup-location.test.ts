@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { type BackupLocation, bucketOf, describeLocation } from '#api/backups.ts';
 import { parseDefaultLocation } from '#api/default-location.ts';
-import { bucketUrl, parseLocation } from '#backup/catalog/location.ts';
+import { bucketUrl, parseLocation } from '#protocol/backup/location.ts';
 import {
   accessTo,
   locationLabels,

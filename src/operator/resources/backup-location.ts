@@ -5,7 +5,7 @@
 import { BUCKET_KINDS, bucketOf, hasLocation, isEncrypted } from '#api/backups.ts';
 import type { BackupLocation } from '#api/backups.ts';
 import { PATHS } from '#api/names.ts';
-import type { Access, StoreLocation } from '#backup/catalog/task.ts';
+import type { Access, StoreLocation } from '#protocol/backup/task.ts';
 import { contentHash } from './content-hash.ts';
 import { ENCRYPTION_KEY } from './encryption-key.ts';
 import { mount, secretVolume } from './pod-parts.ts';

@@ -24,7 +24,7 @@ import {
   HEARTBEAT_PORT,
   servingSecretName,
 } from '#api/names.ts';
-import type { Options } from '#node/config/options.ts';
+import type { Options } from '#protocol/config/options.ts';
 import type { Member } from '#operator/topology/members.ts';
 import type { ZoneSpread } from '#operator/topology/zones.ts';
 import { affinity } from './affinity.ts';

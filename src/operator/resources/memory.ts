@@ -8,7 +8,7 @@
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { formatBytes, parseQuantity } from '#api/schema/quantity.ts';
-import { maxmemoryFor } from '#node/config/budget.ts';
+import { maxmemoryFor } from '#protocol/config/budget.ts';
 
 const MIB = 2 ** 20;
 /** The memory that a member can address, minus its reserve. */

@@ -3,9 +3,9 @@
  * would refuse cannot be rendered. All options are arguments in the pod template; there is no configuration file.
  */
 import { invariant } from '#base/invariant.ts';
-import { optionName } from '#node/config/arguments.ts';
-import { OPTION_KEYS, optionRow } from '#node/config/options.ts';
-import type { Options } from '#node/config/options.ts';
+import { optionName } from '#protocol/config/arguments.ts';
+import { OPTION_KEYS, optionRow } from '#protocol/config/options.ts';
+import type { Options } from '#protocol/config/options.ts';
 
 /** `--name value` for each given option, in the order of the table. */
 export function nodeArguments(values: Partial<Options>): readonly string[] {

@@ -10,7 +10,7 @@ import type {
   LoginFiles,
   RedisSourceConfig,
   ReplicatorConfig,
-} from '#replicator/protocol/config.ts';
+} from '#protocol/replicator/config.ts';
 import { mibToHold } from './backup-job.ts';
 import { accessTo, type LocationParts, recordLocation, withIdentity } from './backup-location.ts';
 import { backupEgress, egressRules, type Locations } from './backup-pod.ts';

@@ -6,8 +6,8 @@ import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/condit
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { MAX_GAPS } from '#api/point-in-time.ts';
 import type { ArchiveStatus, PointInTimeRecovery, RecoveryPoint } from '#api/point-in-time.ts';
-import type { ArchiveReport } from '#backup/catalog/archive-tasks.ts';
-import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
+import type { ArchiveReport } from '#protocol/backup/archive-tasks.ts';
+import type { ArchiverStatus } from '#protocol/backup/archiver.ts';
 
 export type ArchiveCondition = Extract<
   ConditionIntent<typeof CLUSTER_CONDITIONS>,

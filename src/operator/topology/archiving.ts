@@ -8,8 +8,8 @@ import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { archiveSettings, hasTarget } from '#api/point-in-time.ts';
 import type { PointInTimeRecovery, TargetFields } from '#api/point-in-time.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
-import type { RecoveryTarget } from '#backup/catalog/archive-tasks.ts';
-import type { ArchiverConfig, ArchiverStatus } from '#backup/catalog/archiver.ts';
+import type { RecoveryTarget } from '#protocol/backup/archive-tasks.ts';
+import type { ArchiverConfig, ArchiverStatus } from '#protocol/backup/archiver.ts';
 import type { Parameters } from './settings.ts';
 import type { ShardView } from './shard.ts';
 

@@ -1,5 +1,5 @@
 /** Parses one command of a replication stream in place, so that the caller can forward its bytes and count them. */
-import { Arguments } from '#node/resp/arguments.ts';
+import { Arguments } from '#protocol/resp/arguments.ts';
 import { invalidStream } from './stops.ts';
 
 export const INCOMPLETE = -1;

@@ -3,7 +3,7 @@ import { SLOT_COUNT } from '#base/slot.ts';
 import { type Connection, recordOf } from '#copy/client/connection.ts';
 import { hostOf } from '#copy/client/endpoint.ts';
 import { orNull } from '#copy/errors.ts';
-import type { RedisSourceConfig } from '#replicator/protocol/config.ts';
+import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import { withConnection } from './endpoint.ts';
 import { Info } from './info.ts';
 

@@ -4,7 +4,7 @@ import { connect, isIP, type Socket } from 'node:net';
 import { checkServerIdentity, connect as connectTls, type ConnectionOptions } from 'node:tls';
 import type { Connection } from '#copy/client/connection.ts';
 import { type Endpoint, hostOf, logIn } from '#copy/client/endpoint.ts';
-import type { LoginFiles, RedisSourceConfig } from '#replicator/protocol/config.ts';
+import type { LoginFiles, RedisSourceConfig } from '#protocol/replicator/config.ts';
 import { readOptional } from '#replicator/spool/files.ts';
 
 const REQUEST_TIMEOUT_MS = 5000;

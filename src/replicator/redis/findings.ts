@@ -2,7 +2,7 @@
 import { CommandIndex } from '#node/commands/command-index.ts';
 import { admittedCommands } from '#node/commands/table.ts';
 import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
-import type { Finding } from '#replicator/protocol/status.ts';
+import type { Finding } from '#protocol/replicator/status.ts';
 import { commonSlots, countSlots, type Slots, type SourceShard } from './discovery.ts';
 import type { Info } from './info.ts';
 

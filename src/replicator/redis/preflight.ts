@@ -1,8 +1,8 @@
 /** Collects the state of a source for the preflight check, without changing it or starting a snapshot. */
 import type { Connection } from '#copy/client/connection.ts';
 import { hasCode, orNull, ReplyError } from '#copy/errors.ts';
-import type { RedisSourceConfig } from '#replicator/protocol/config.ts';
-import type { Finding } from '#replicator/protocol/status.ts';
+import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
+import type { Finding } from '#protocol/replicator/status.ts';
 import { readDefinitions } from './definitions/read.ts';
 import { discover, type SourceShard } from './discovery.ts';
 import { withConnection } from './endpoint.ts';

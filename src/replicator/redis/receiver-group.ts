@@ -1,9 +1,9 @@
 /** Keeps one receiver connected to the current primary of each source shard, and detects a changed slot assignment. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import type { RedisSourceConfig } from '#replicator/protocol/config.ts';
+import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';
-import type { Problem } from '#replicator/protocol/status.ts';
+import type { Problem } from '#protocol/replicator/status.ts';
 import type { Spool } from '#replicator/spool/spool.ts';
 import { discover, type Slots } from './discovery.ts';
 import type { Receiver } from './receiver.ts';

@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Connection } from '#copy/client/connection.ts';
-import type { RedisSourceConfig } from '#replicator/protocol/config.ts';
+import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Spool } from '#replicator/spool/spool.ts';
 import { SpoolLog } from '#replicator/spool/spool-log.ts';
 import { endpointOf, withConnection } from './endpoint.ts';

@@ -7,7 +7,7 @@ import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
 import { type CommandEntry, CommandIndex } from '#node/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
 import { admittedCommands } from '#node/commands/table.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 import { CommandParser, INCOMPLETE } from './command-parser.ts';
 import type { Slots } from './discovery.ts';
 import { invalidStream, sourceResharded, unsupportedCommand } from './stops.ts';

@@ -6,7 +6,7 @@ import {
   storeVersionOf,
   tlsVersionOf,
 } from '#backup/companion/config-file.ts';
-import type { ReplicatorConfig } from '#replicator/protocol/config.ts';
+import type { ReplicatorConfig } from '#protocol/replicator/config.ts';
 
 export interface LoadedConfig extends ReplicatorConfig {
   /** Changes with the certificates for the members. */

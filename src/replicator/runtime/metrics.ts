@@ -1,5 +1,5 @@
 /** Exports the replicator's Prometheus metrics. */
-import type { ReplicatorStatus } from '#replicator/protocol/status.ts';
+import type { ReplicatorStatus } from '#protocol/replicator/status.ts';
 import { type GaugeDefinitions, StatusMetrics } from '#backup/companion/status-metrics.ts';
 
 type Sample = Pick<ReplicatorStatus, 'lagMs' | 'error' | 'stopReason' | 'doneBytes' | 'totalBytes'>;

@@ -10,7 +10,7 @@ import type {
   ReplicatorStatus,
   StopReason,
   StreamStatus,
-} from '#replicator/protocol/status.ts';
+} from '#protocol/replicator/status.ts';
 import { inspectCopy, uploadCopy } from '#replicator/target/seeding.ts';
 import type { FenceMode, Source, SourceFactory, SourceFence } from '#replicator/target/source.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';

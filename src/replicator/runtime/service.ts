@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'pino';
 import { LastError } from '#backup/companion/last-error.ts';
 import { pause } from '#backup/companion/wait.ts';
-import type { CutoverCheck, CutoverResult, ReplicatorStatus } from '#replicator/protocol/status.ts';
+import type { CutoverCheck, CutoverResult, ReplicatorStatus } from '#protocol/replicator/status.ts';
 import type { FenceMode, SourceFactory } from '#replicator/target/source.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';
 import { loadConfig, type LoadedConfig } from './config.ts';

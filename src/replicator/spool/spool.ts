@@ -2,7 +2,7 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readKeyLines } from '#base/key-file.ts';
-import type { RedisSourceConfig } from '#replicator/protocol/config.ts';
+import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import { readOptional, replaceFile } from './files.ts';
 
 const MAX_SEGMENT_BYTES = 16 * 2 ** 20;

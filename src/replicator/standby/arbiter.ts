@@ -1,9 +1,9 @@
 /** Consults the switchover record before a promotion, so that a source and its standby never both become writable. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { switchoverToken } from '#backup/catalog/names.ts';
+import { switchoverToken } from '#protocol/backup/names.ts';
 import { type RecordStores, SwitchoverRecord } from '#backup/switchover/record.ts';
 import { type ArchiveId, chainsFolder } from '#backup/timeline/names.ts';
-import type { CutoverResult } from '#replicator/protocol/status.ts';
+import type { CutoverResult } from '#protocol/replicator/status.ts';
 import type { ArchivePosition } from './position.ts';
 
 interface Progress {

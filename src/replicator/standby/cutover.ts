@@ -1,6 +1,6 @@
 /** Checks that a standby has reached the token of its demoted source, and has the same keys. */
-import type { CutoverResult } from '#replicator/protocol/status.ts';
-import type { Switchover } from '#replicator/protocol/switchover.ts';
+import type { CutoverResult } from '#protocol/replicator/status.ts';
+import type { Switchover } from '#protocol/replicator/switchover.ts';
 import type { Follower } from './follower.ts';
 import type { StandbyTarget } from './ports.ts';
 

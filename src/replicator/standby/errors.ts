@@ -1,5 +1,5 @@
 /** Separates the faults of an archive that may pass from those that end following. */
-import type { Problem } from '#replicator/protocol/status.ts';
+import type { Problem } from '#protocol/replicator/status.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';
 
 /** Returns an error that the replicator reports and retries. */

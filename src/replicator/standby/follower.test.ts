@@ -2,7 +2,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import type { SlotRange } from '#backup/catalog/manifest.ts';
+import type { SlotRange } from '#protocol/backup/manifest.ts';
 import { ALL, LOWER, RecordedCluster, UPPER } from '#backup/replay/testing/recorded-cluster.ts';
 import type { RecordedShard } from '#backup/replay/testing/recorded-shard.ts';
 import { rangeName } from '#backup/timeline/names.ts';
@@ -13,7 +13,7 @@ import { encodeFrames, positionOf } from '#node/feed/frames.ts';
 import { FIRST_PART, KIND_CHECKPOINT } from '#node/feed/payload.ts';
 import { prefixOf } from '#node/keyspace/databases.ts';
 import type { Driver } from '#node/keyspace/testing/driver.ts';
-import { ownsAll } from '#node/migration/spans.ts';
+import { ownsAll } from '#protocol/slots/spans.ts';
 import { findArchive, newestCoverage } from './locate.ts';
 import { SimulatedStandby, SOON } from './testing/simulated-standby.ts';
 

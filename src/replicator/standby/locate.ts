@@ -9,7 +9,7 @@ import { chooseCluster, describeClusters } from '#backup/timeline/cluster-choice
 import { type ArchiveSummary, summaryOf } from '#backup/timeline/lineage.ts';
 import { type Coverage, coveragesOf, isAfterBase } from '#backup/timeline/windows.ts';
 import { ShardTracker } from '#node/feed/shard-tracker.ts';
-import type { ArchiveSourceConfig } from '#replicator/protocol/config.ts';
+import type { ArchiveSourceConfig } from '#protocol/replicator/config.ts';
 import { archiveFault } from './errors.ts';
 import type { ArchivePosition } from './position.ts';
 import { stateOf } from './source-shard.ts';

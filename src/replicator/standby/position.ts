@@ -1,7 +1,7 @@
 /** Defines a position in a chain of the source's archive. It contains everything that a stream needs to resume. */
 import type { ChainId } from '#backup/timeline/chain.ts';
 import type { Positions, StreamPosition } from '#node/following/state.ts';
-import type { SwitchoverState } from '#replicator/protocol/switchover.ts';
+import type { SwitchoverState } from '#protocol/replicator/switchover.ts';
 import type { ShardState } from './source-shard.ts';
 
 export interface ArchivePosition extends SwitchoverState {

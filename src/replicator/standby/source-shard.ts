@@ -1,5 +1,5 @@
 /** Tracks the slots and open migrations of a source shard, in a form that a position can store. */
-import type { SlotRange } from '#node/cluster/descriptor.ts';
+import type { SlotRange } from '#protocol/slots/descriptor.ts';
 import type { EffectsSink } from '#node/feed/decoder.ts';
 import { KIND_MIGRATION } from '#node/feed/payload.ts';
 import { ShardTracker } from '#node/feed/shard-tracker.ts';
@@ -7,10 +7,10 @@ import {
   decodeMigrationEntry,
   encodeMigrationEntry,
   type MigrationEntry,
-} from '#node/migration/entries.ts';
-import { type ExportRecord, importKey, type ImportRecord } from '#node/migration/ledger.ts';
-import { ownsAll, withoutSpan, withSpan } from '#node/migration/spans.ts';
-import type { Entry } from '#node/raft/entry.ts';
+} from '#protocol/slots/entries.ts';
+import { type ExportRecord, importKey, type ImportRecord } from '#protocol/slots/ledger.ts';
+import { ownsAll, withoutSpan, withSpan } from '#protocol/slots/spans.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 
 export interface ShardState {
   readonly formatLevel: number;

@@ -1,7 +1,7 @@
 /** Verifies in a standby's archive that it follows this cluster, and finds the positions from which to follow it. */
 import type { Archive } from '#backup/archive/archive.ts';
 import { lastRanges } from '#backup/archive/listing.ts';
-import { switchoverToken } from '#backup/catalog/names.ts';
+import { switchoverToken } from '#protocol/backup/names.ts';
 import { readHead } from '#backup/job/restore-source.ts';
 import {
   type Base,

@@ -5,7 +5,7 @@ import type { RecordedShard } from '#backup/replay/testing/recorded-shard.ts';
 import { modeRecord, positionRecord } from '#node/following/records.ts';
 import { NEVER_FOLLOWED } from '#node/following/state.ts';
 import type { Library } from '#node/keyspace/libraries.ts';
-import type { Switchover } from '#replicator/protocol/switchover.ts';
+import type { Switchover } from '#protocol/replicator/switchover.ts';
 import { CutoverChecker } from './cutover.ts';
 import { originOf } from './locate.ts';
 import { type ArchivePosition, encodePosition, encodePositions } from './position.ts';

@@ -1,7 +1,7 @@
 /** Uploads the initial snapshots of a following cluster. They hold all data of the source and the first positions. */
 import type { MemberStatus } from '#admin-client/wire.ts';
-import type { SlotRange } from '#backup/catalog/manifest.ts';
-import type { ClusterAccess, InitialSnapshotResult, ShardAccess } from '#backup/catalog/task.ts';
+import type { SlotRange } from '#protocol/backup/manifest.ts';
+import type { ClusterAccess, InitialSnapshotResult, ShardAccess } from '#protocol/backup/task.ts';
 import { clientsOf } from '#backup/job/members.ts';
 import type { Progress } from '#backup/job/progress.ts';
 import { refuseLaterLibraries, uploadContent } from '#backup/job/restore.ts';
@@ -9,7 +9,7 @@ import type { Content } from '#backup/job/restore-source.ts';
 import { initialRecords } from '#node/following/records.ts';
 import { FOLLOWING_LEVEL, type Positions } from '#node/following/state.ts';
 import { type LibraryMap, NO_LIBRARIES } from '#node/keyspace/libraries.ts';
-import type { ReplicatorConfig } from '#replicator/protocol/config.ts';
+import type { ReplicatorConfig } from '#protocol/replicator/config.ts';
 import { StopFollowing } from './stop.ts';
 
 export interface InitialCopy {

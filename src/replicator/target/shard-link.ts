@@ -2,7 +2,7 @@
 import type { Logger } from 'pino';
 import type { NodeClient } from '#admin-client/client.ts';
 import { NodeClientError } from '#admin-client/errors.ts';
-import type { ClusterAccess } from '#backup/catalog/task.ts';
+import type { ClusterAccess } from '#protocol/backup/task.ts';
 import { LastError } from '#backup/companion/last-error.ts';
 import { pause } from '#backup/companion/wait.ts';
 import { clientsOf } from '#backup/job/members.ts';

@@ -1,7 +1,7 @@
 /** Declares what the replicator needs from a database that it follows. */
 import type { Logger } from 'pino';
-import type { ReplicatorConfig } from '#replicator/protocol/config.ts';
-import type { CutoverResult, Finding, Problem } from '#replicator/protocol/status.ts';
+import type { ReplicatorConfig } from '#protocol/replicator/config.ts';
+import type { CutoverResult, Finding, Problem } from '#protocol/replicator/status.ts';
 import type { InitialCopy } from './seeding.ts';
 import type { Target } from './target.ts';
 

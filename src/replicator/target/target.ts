@@ -1,5 +1,5 @@
 /** Gives a source access to the following cluster. Requests wait for the primaries until the signal is aborted. */
-import type { ShardAccess } from '#backup/catalog/task.ts';
+import type { ShardAccess } from '#protocol/backup/task.ts';
 import { pause } from '#backup/companion/wait.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import {
@@ -9,7 +9,7 @@ import {
   type StopReason,
   type StreamPosition,
 } from '#node/following/state.ts';
-import type { Problem } from '#replicator/protocol/status.ts';
+import type { Problem } from '#protocol/replicator/status.ts';
 import { ShardLink, type TargetContext } from './shard-link.ts';
 import { type DescribeCommand, type SplitOffsets, StreamWriter } from './stream-writer.ts';
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import type { Redis } from 'ioredis';
-import type { Manifest } from '#backup/catalog/manifest.ts';
+import type { Manifest } from '#protocol/backup/manifest.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { slotOfKey } from '#base/slot.ts';
 import { ReplyReader } from '#management/model/data/reply-reader.ts';

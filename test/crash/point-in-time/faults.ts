@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { Cluster } from 'ioredis';
 import { expect, vi } from 'vitest';
-import type { ArchiverStatus, Period } from '#backup/catalog/archiver.ts';
+import type { ArchiverStatus, Period } from '#protocol/backup/archiver.ts';
 import { TEST_KEYS } from '#backup/store/testing/s3-access.ts';
 import { type S3Options, S3Server } from '#backup/store/testing/s3-server.ts';
 import type { Prng } from '#base/prng.ts';

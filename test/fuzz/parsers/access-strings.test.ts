@@ -1,9 +1,9 @@
 /** Fuzzes the parser of ACL access strings with arbitrary text. */
 import { expect, test } from 'vitest';
 import { latin1, utf8 } from '#base/bytes.ts';
-import { describeAccess, isAccessError, parseAccessString } from '#node/acl/access-string.ts';
-import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
-import { KEY_READ, KEY_WRITE, type Selector } from '#node/acl/selector.ts';
+import { describeAccess, isAccessError, parseAccessString } from '#protocol/acl/access-string.ts';
+import { REDIS_CATALOG } from '#protocol/acl/redis-commands.ts';
+import { KEY_READ, KEY_WRITE, type Selector } from '#protocol/acl/selector.ts';
 import { fuzz, mutated, OPTIONS, SEED } from './mutate.ts';
 
 const RULES =

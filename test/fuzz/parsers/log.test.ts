@@ -15,7 +15,7 @@ import {
 import type { Log } from '#node/log/log.ts';
 import { openLog } from '#node/log/open.ts';
 import { SimulatedDisk } from '#node/log/testing/simulated-disk.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import { Dice } from '../dice.ts';
 import { OPTIONS, overwrite, SCALE, SEED } from './mutate.ts';
 

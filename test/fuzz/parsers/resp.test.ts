@@ -1,7 +1,7 @@
 /** Fuzzes the RESP request decoder with damaged input. */
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
-import { RequestDecoder } from '#node/resp/decoder.ts';
+import { RequestDecoder } from '#protocol/resp/decoder.ts';
 import { fuzz, mutated, OPTIONS, SEED } from './mutate.ts';
 
 const LIMITS = { bulkBytes: 1000, argumentCount: 1000, requestBytes: 100_000 };

@@ -11,14 +11,14 @@
 import { latin1 } from '#base/bytes.ts';
 import { InvariantError } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { KEY_READ, KEY_WRITE } from '#node/acl/selector.ts';
+import { KEY_READ, KEY_WRITE } from '#protocol/acl/selector.ts';
 import { CommandIndex } from '#node/commands/command-index.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { admittedCommands } from '#node/commands/table.ts';
 import { clientNameStart, physicalDbOfKey, tableOf } from '#node/keyspace/databases.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import { Store } from '#node/keyspace/store.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { Runner } from '#node/session/runner.ts';
 import type { Member } from '#node/shard/member.ts';
 import { endOfReply } from './replies.ts';

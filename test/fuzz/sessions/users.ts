@@ -1,5 +1,5 @@
 /** The users of a fuzzed shard. Their permissions change while they are connected. */
-import type { UserDefinition } from '#node/acl/users.ts';
+import type { UserDefinition } from '#protocol/acl/users.ts';
 import type { Dice } from '../dice.ts';
 
 export const USER_NAMES = ['default', 'app', 'other'];

@@ -2,7 +2,7 @@
  * Checks slot ownership across all simulated shards: no two shards serve a slot at once, and a slot's epoch never
  * decreases.
  */
-import type { SlotRange } from '#node/cluster/descriptor.ts';
+import type { SlotRange } from '#protocol/slots/descriptor.ts';
 import type { SimCluster } from '../parts/cluster.ts';
 import type { SimShard } from '../parts/shard.ts';
 

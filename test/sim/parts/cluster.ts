@@ -2,7 +2,7 @@
  * Simulates a cluster of several shards. Simulated gossip delivers each primary's shard descriptor to all members after
  * a random delay.
  */
-import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
+import type { ShardDescriptor } from '#protocol/slots/descriptor.ts';
 import { shardName } from '#operator/topology/members.ts';
 import { describe } from '../naming.ts';
 import { SimNetwork } from './network.ts';

@@ -12,7 +12,7 @@
  * - Compaction deletes whole segments, so it keeps some entries that could be deleted.
  */
 import { invariant } from '#base/invariant.ts';
-import { ENTRY_CONFIG, type Entry, entryBytes } from '#node/raft/entry.ts';
+import { ENTRY_CONFIG, type Entry, entryBytes } from '#protocol/log/entry.ts';
 import type { HardState } from '#node/raft/hard-state.ts';
 import { decodeMembership, type Membership } from '#node/raft/membership.ts';
 import type { Persist, Recovered } from '#node/raft/raft.ts';

@@ -7,12 +7,12 @@
  */
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
-import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
+import type { ShardDescriptor } from '#protocol/slots/descriptor.ts';
 import { SlotMap } from '#node/cluster/slot-map.ts';
 import { CommandIndex } from '#node/commands/command-index.ts';
 import { engineOf } from '#node/commands/server/version.ts';
 import { COMMANDS } from '#node/commands/table.ts';
-import { FORMAT_LEVEL } from '#node/raft/entry.ts';
+import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import type { Membership } from '#node/raft/membership.ts';
 import { NO_HEARTBEAT_THREAD } from '#node/raft/options.ts';
 import { luaParts } from '#node/session/testing/lua-parts.ts';

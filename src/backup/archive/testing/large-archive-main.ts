@@ -6,7 +6,7 @@ import { Archive } from '#backup/archive/archive.ts';
 import { Audit } from '#backup/archive/audit.ts';
 import { loadTimeline } from '#backup/archive/load.ts';
 import { prune } from '#backup/archive/maintenance.ts';
-import type { Manifest } from '#backup/catalog/manifest.ts';
+import type { Manifest } from '#protocol/backup/manifest.ts';
 import { listBackups } from '#backup/job/stored-backups.ts';
 import { replay } from '#backup/replay/replay.ts';
 import { highestNumbers, type RangeHeader } from '#backup/timeline/chain.ts';

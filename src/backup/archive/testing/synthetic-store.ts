@@ -7,7 +7,7 @@ import { parseRangeName, rangeName, rangesFolder } from '#backup/timeline/names.
 import { ByteWriter } from '#base/bytes.ts';
 import { encodeFrames, positionOf } from '#node/feed/frames.ts';
 import { encodeEffects, FIRST_PART, KIND_EFFECTS, LAST_PART } from '#node/feed/payload.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 
 export const ARCHIVE_ID = { cluster: 'shop', clusterId: 'id' };
 export const RANGE_MS = 1000;

@@ -7,9 +7,9 @@ import {
   GROUP_COUNT,
   type Manifest,
   type SlotRange,
-} from '#backup/catalog/manifest.ts';
-import { manifestName, partName } from '#backup/catalog/names.ts';
-import type { Access, Report, Task } from '#backup/catalog/task.ts';
+} from '#protocol/backup/manifest.ts';
+import { manifestName, partName } from '#protocol/backup/names.ts';
+import type { Access, Report, Task } from '#protocol/backup/task.ts';
 import { run } from '#backup/job/run-task.ts';
 import { CATALOG_LEVEL } from '#node/keyspace/index-catalog.ts';
 import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';

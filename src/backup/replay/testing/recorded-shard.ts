@@ -1,5 +1,5 @@
 /** A primary without Raft for tests: a real keyspace and ledger, and the log entries that they produce. */
-import type { SlotRange } from '#backup/catalog/manifest.ts';
+import type { SlotRange } from '#protocol/backup/manifest.ts';
 import type { Chain } from '#backup/timeline/chain.ts';
 import { ByteWriter } from '#base/bytes.ts';
 import {
@@ -20,9 +20,9 @@ import { ShardTracker } from '#node/feed/shard-tracker.ts';
 import { modeRecord, positionRecord } from '#node/following/records.ts';
 import { NEVER_FOLLOWED } from '#node/following/state.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
-import { encodeMigrationEntry, encodePiece, type MigrationEntry } from '#node/migration/entries.ts';
-import { epochOf } from '#node/migration/spans.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import { encodeMigrationEntry, encodePiece, type MigrationEntry } from '#protocol/slots/entries.ts';
+import { epochOf } from '#protocol/slots/spans.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import type { SnapshotHead } from '#node/snapshot/format.ts';
 import { HEAD } from '#node/snapshot/testing/file.ts';
 

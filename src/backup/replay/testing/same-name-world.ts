@@ -3,7 +3,7 @@
  * reads no archive: it knows each cluster's data, the eras that this data descends from, and which eras coexisted.
  */
 import assert from 'node:assert/strict';
-import type { RecoveryTarget } from '#backup/catalog/archive-tasks.ts';
+import type { RecoveryTarget } from '#protocol/backup/archive-tasks.ts';
 import { lastReport } from '#backup/job/testing/made-backup.ts';
 import { Prng } from '#base/prng.ts';
 import { ALL, RecordedCluster } from './recorded-cluster.ts';

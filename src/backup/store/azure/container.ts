@@ -5,7 +5,7 @@
 import { type BlockBlobClient, ContainerClient, type RestError } from '@azure/storage-blob';
 import { createHash } from 'node:crypto';
 import type { Readable } from 'node:stream';
-import { bucketUrl } from '#backup/catalog/location.ts';
+import { bucketUrl } from '#protocol/backup/location.ts';
 import { type AzureLocation, azureAccess } from './credentials.ts';
 import {
   type Bucket,

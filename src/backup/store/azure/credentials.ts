@@ -4,7 +4,7 @@
  */
 import type { TokenCredential } from '@azure/identity';
 import { StorageSharedKeyCredential } from '@azure/storage-blob';
-import type { StoreLocation } from '#backup/catalog/task.ts';
+import type { StoreLocation } from '#protocol/backup/task.ts';
 import { StoreError } from '#backup/store/store.ts';
 
 export type AzureLocation = Extract<StoreLocation, { kind: 'azure' }>;

@@ -4,7 +4,7 @@ import type { GoogleAuth } from 'google-auth-library';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { addAbortSignal } from 'node:stream';
-import { bucketUrl } from '#backup/catalog/location.ts';
+import { bucketUrl } from '#protocol/backup/location.ts';
 import {
   type Bucket,
   type Checksum,

@@ -8,7 +8,7 @@ import {
   type JWTInput,
   PassThroughClient,
 } from 'google-auth-library';
-import type { StoreLocation } from '#backup/catalog/task.ts';
+import type { StoreLocation } from '#protocol/backup/task.ts';
 import { REQUEST_MS } from '#backup/store/requests.ts';
 import { StoreError } from '#backup/store/store.ts';
 

@@ -1,7 +1,7 @@
 /** Connects to one S3 bucket, and handles its endpoint, credentials, proxy, timeouts and server-side encryption. */
 import { HeadObjectCommand, S3Client, type S3ClientConfig } from '@aws-sdk/client-s3';
-import { bucketUrl } from '#backup/catalog/location.ts';
-import type { StoreLocation } from '#backup/catalog/task.ts';
+import { bucketUrl } from '#protocol/backup/location.ts';
+import type { StoreLocation } from '#protocol/backup/task.ts';
 import { Prefix } from '#backup/store/bucket.ts';
 import { checkEndpoint } from '#backup/store/remote-errors.ts';
 import { Requests } from '#backup/store/requests.ts';

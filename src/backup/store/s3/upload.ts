@@ -11,7 +11,7 @@ import {
   ListMultipartUploadsCommand,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
-import { isBackupObjectName } from '#backup/catalog/names.ts';
+import { isBackupObjectName } from '#protocol/backup/names.ts';
 import { pieceBytesFor, type Upload } from '#backup/store/bucket.ts';
 import { sendInPieces } from '#backup/store/chunks.ts';
 import type { S3Connection } from './connection.ts';

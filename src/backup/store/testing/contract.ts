@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { StoreLocation } from '#backup/catalog/task.ts';
+import type { StoreLocation } from '#protocol/backup/task.ts';
 import { openStore } from '../open.ts';
 import type { Store, StoreError } from '../store.ts';
 import { digestOf, noise, pieces, textOf } from './content.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Manifest } from '#backup/catalog/manifest.ts';
+import type { Manifest } from '#protocol/backup/manifest.ts';
 import {
   AZURE_ACCOUNT,
   HAS_AZURITE,

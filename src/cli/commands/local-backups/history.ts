@@ -1,6 +1,6 @@
 /** The local form of `holdfast history`: reads the log archive of a local cluster, or one in any backup location. */
-import type { ArchiverConfig } from '#backup/catalog/archiver.ts';
-import type { Access } from '#backup/catalog/task.ts';
+import type { ArchiverConfig } from '#protocol/backup/archiver.ts';
+import type { Access } from '#protocol/backup/task.ts';
 import { shellWord } from '#base/shell-word.ts';
 import { historyLines } from '#cli/format/recovery.ts';
 import { KUBE_OPTIONS, wantsJson, writeJson } from '#cli/kube.ts';

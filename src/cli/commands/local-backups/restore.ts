@@ -1,7 +1,7 @@
 /** The local form of `holdfast restore`: runs a new cluster with the data of a backup or of a past time. */
-import type { ReplayTask } from '#backup/catalog/archive-tasks.ts';
-import { clusterIdIn } from '#backup/catalog/names.ts';
-import type { Access, Expiry, RestoreTask } from '#backup/catalog/task.ts';
+import type { ReplayTask } from '#protocol/backup/archive-tasks.ts';
+import { clusterIdIn } from '#protocol/backup/names.ts';
+import type { Access, Expiry, RestoreTask } from '#protocol/backup/task.ts';
 import {
   accessOf,
   BackupError,

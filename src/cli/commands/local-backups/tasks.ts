@@ -1,7 +1,7 @@
 /** Reads a backup location from the command line, and runs backup tasks on it in this process. */
 import { resolve } from 'node:path';
-import { BUCKET_URL_FORMS, parseLocation } from '#backup/catalog/location.ts';
-import type { Access, Report, Task } from '#backup/catalog/task.ts';
+import { BUCKET_URL_FORMS, parseLocation } from '#protocol/backup/location.ts';
+import type { Access, Report, Task } from '#protocol/backup/task.ts';
 import { size } from '#management/model/units.ts';
 import { planLines } from '#cli/format/recovery.ts';
 import { type Flags, type ParsedFlags, UsageError } from '#cli/subcommand.ts';

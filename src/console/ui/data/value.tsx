@@ -3,7 +3,7 @@ import { Alert, Code, SegmentedControl, Table, Text } from '@mantine/core';
 import { memo, type ReactNode, useState } from 'react';
 import { countOf } from '#console/ui/components/format.tsx';
 import { ErrorAlert } from '#console/ui/components/states.tsx';
-import { hexDump, unescapeBytes } from '#management/model/data/escapes.ts';
+import { hexDump, unescapeBytes } from '#protocol/resp/escapes.ts';
 import type { ElementTable, Excerpt, ValueContent } from '#management/model/data/views.ts';
 import { size } from '#management/model/units.ts';
 import classes from './data.module.css';

@@ -3,7 +3,7 @@
  * connections free of state. Only the user's ACL restricts access.
  */
 import { latin1 } from '#base/bytes.ts';
-import { quoteBytes } from './escapes.ts';
+import { quoteBytes } from '#protocol/resp/escapes.ts';
 
 type Words = readonly Uint8Array[];
 /** Commands or subcommands, and the text that follows the name in a message. */

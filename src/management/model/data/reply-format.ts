@@ -1,7 +1,7 @@
 /** Formats replies as redis-cli does, and marks each truncation. */
 import { fromLatin1, latin1, text } from '#base/bytes.ts';
 import { printable } from '#base/printable.ts';
-import { escapeBytes, quoteBytes } from './escapes.ts';
+import { escapeBytes, quoteBytes } from '#protocol/resp/escapes.ts';
 import { itemsOf, omittedOf, type Reply } from './reply.ts';
 
 /** A string, which may lack its end, an empty container, or punctuation. */

@@ -3,7 +3,7 @@
  * and do not distinguish a status from a string. This reader keeps only the start of a long string or array.
  */
 import { fromLatin1, latin1 } from '#base/bytes.ts';
-import { escapeBytes } from './escapes.ts';
+import { escapeBytes } from '#protocol/resp/escapes.ts';
 import type { Reply } from './reply.ts';
 
 export interface ReplyLimits {

@@ -1,5 +1,5 @@
 /** Declares RESP2 replies that may be truncated. The accessors return an empty value for a reply of another kind. */
-import { escapeBytes } from './escapes.ts';
+import { escapeBytes } from '#protocol/resp/escapes.ts';
 import type { Excerpt } from './views.ts';
 
 /** `length` is the length before truncation. */

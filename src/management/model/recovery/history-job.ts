@@ -3,7 +3,7 @@
  * identity and egress rules that the operator has resolved, but no certificate for the members.
  */
 import { ANNOTATIONS, BACKUP_JOB_APP, CONTAINERS, LABELS, PATHS } from '#api/names.ts';
-import type { HistoryTask } from '#backup/catalog/archive-tasks.ts';
+import type { HistoryTask } from '#protocol/backup/archive-tasks.ts';
 import {
   fieldAt,
   isRecord,

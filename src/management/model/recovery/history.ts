@@ -4,7 +4,7 @@ import {
   FLUSH_SPREAD_MS,
   type HistoryEvent,
   type HistoryTask,
-} from '#backup/catalog/archive-tasks.ts';
+} from '#protocol/backup/archive-tasks.ts';
 import { formatTime } from './time.ts';
 
 export const DEFAULT_HISTORY_LIMIT = 50;

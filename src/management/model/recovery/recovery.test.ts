@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { HistoryEvent } from '#backup/catalog/archive-tasks.ts';
+import type { HistoryEvent } from '#protocol/backup/archive-tasks.ts';
 import { historyView } from './history.ts';
 import { formatTime, parseTime } from './time.ts';
 

@@ -1,6 +1,6 @@
 /** Converts the target of a recovery to the fields of a resource, and reads the resulting plan from its status. */
 import type { TargetFields } from '#api/point-in-time.ts';
-import type { RecoveryTarget, ShardCut } from '#backup/catalog/archive-tasks.ts';
+import type { RecoveryTarget, ShardCut } from '#protocol/backup/archive-tasks.ts';
 import { fieldAt, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
 import { formatTime } from './time.ts';
 

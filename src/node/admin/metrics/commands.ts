@@ -1,6 +1,6 @@
 /** Aggregates the per-command counters into metrics by command, by group and by access type, at scrape time. */
 import type { HistogramCounts } from '#base/histogram.ts';
-import type { MetricsSample } from './metrics.ts';
+import type { MetricsSample } from '#monitoring/metrics/metrics.ts';
 
 /** Looks up commands by the IDs that index the statistics. */
 export interface CommandGroups {

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { Histogram } from '#base/histogram.ts';
 import type { MetricHistory } from '#base/metric-history.ts';
-import { CLOUDWATCH, CLOUDWATCH_UNITS } from './cloudwatch.ts';
-import type { HistorySample } from './history-metrics.ts';
+import { CLOUDWATCH, CLOUDWATCH_UNITS } from '#monitoring/metrics/cloudwatch.ts';
+import type { HistorySample } from '#monitoring/metrics/history-metrics.ts';
 import { MetricRing } from './history.ts';
-import { METRICS, type MetricRow } from './metrics.ts';
+import { METRICS, type MetricRow } from '#monitoring/metrics/metrics.ts';
 
 const START_SECONDS = 1_800_000_000;
 

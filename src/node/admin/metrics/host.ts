@@ -1,7 +1,7 @@
 /** Reads the CPU, memory and network metrics of the process and its pod at scrape time. */
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
-import type { MetricsSample } from './metrics.ts';
+import type { MetricsSample } from '#monitoring/metrics/metrics.ts';
 
 type HostMetrics = Pick<
   MetricsSample,

@@ -7,10 +7,15 @@ import { createHistogram } from 'node:perf_hooks';
 import { Registry, collectDefaultMetrics } from 'prom-client';
 import type { Metric } from 'prom-client';
 import type { HistogramCounts } from '#base/histogram.ts';
-import { renderCloudWatch } from './cloudwatch.ts';
+import { renderCloudWatch } from '#monitoring/metrics/cloudwatch.ts';
 import { NEVER_MS, registerLoopLag } from './loop-lag.ts';
-import { METRICS } from './metrics.ts';
-import type { MetricKey, MetricRow, MetricsSample, MetricsSource } from './metrics.ts';
+import { METRICS } from '#monitoring/metrics/metrics.ts';
+import type {
+  MetricKey,
+  MetricRow,
+  MetricsSample,
+  MetricsSource,
+} from '#monitoring/metrics/metrics.ts';
 
 export interface MetricsOptions {
   /** The labels of every series: memorycluster, namespace, shard and member. */
@@ -79,7 +84,7 @@ export function renderMetrics(): string {
   const lines = [
     '# Member metrics',
     '',
-    '<!-- Written by `node src/node/admin/metrics/generate.ts` from src/node/admin/metrics/metrics.ts. -->',
+    '<!-- Written by `node src/node/admin/metrics/generate.ts` from src/monitoring/metrics/metrics.ts. -->',
     '',
     'Each member serves Prometheus metrics over plain HTTP at `/metrics` on port 9121, with the labels `memorycluster`, `namespace`,',
     "`shard` and `member`. It also serves prom-client's process metrics (`process_…`, `nodejs_…`). If you configure scraping yourself,",

@@ -4,7 +4,7 @@ import type { Member } from '#node/shard/member.ts';
 import type { ProcessInfo } from '#node/shard/options.ts';
 import { commandMetrics, type CommandGroups } from './commands.ts';
 import { hostMetrics } from './host.ts';
-import type { MetricsSample } from './metrics.ts';
+import type { MetricsSample } from '#monitoring/metrics/metrics.ts';
 
 export interface SampleSources {
   /** Null before bootstrap. */

@@ -1,7 +1,7 @@
 /** Parses the bit offset argument of bitmap commands. */
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import { parseInt64 } from '#node/resp/number.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { parseInt64 } from '#protocol/resp/number.ts';
 
 const HASH = 0x23;
 

@@ -1,6 +1,6 @@
 /** Parses the range arguments of BITCOUNT and BITPOS and resolves them to bit offsets. */
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 export interface BitRange {
   /** The first and last bit, inclusive. The range is empty if `first` is greater than `last`. */

@@ -1,7 +1,7 @@
 /** Implements BITCOUNT, which counts the 1 bits in a string or in a range of it. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { bitRangeIn, isBitRangeReversed, readBitRange } from './bit-range.ts';
 import { countBits, countInByte } from './bits.ts';
 

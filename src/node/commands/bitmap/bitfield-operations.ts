@@ -3,9 +3,9 @@ import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
 import { sizeAllowed } from '#node/commands/string/size-limit.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import { INT64_MAX, type Int64, parseInt64 } from '#node/resp/number.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { INT64_MAX, type Int64, parseInt64 } from '#protocol/resp/number.ts';
 import { readBitOffset } from './bit-offset.ts';
 import { IntegerField, type Overflow } from './integer-field.ts';
 

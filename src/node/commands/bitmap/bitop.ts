@@ -4,8 +4,8 @@ import { mayWrite } from '#node/commands/memory-limits.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { ArgumentDoc, CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { type BitOperation, combineBits } from './bits.ts';
 
 const OPERATIONS: readonly BitOperation[] = ['AND', 'OR', 'XOR', 'NOT'];

@@ -2,7 +2,7 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { bitRangeIn, readBitRange } from './bit-range.ts';
 import { findBit } from './bits.ts';
 

@@ -3,7 +3,7 @@
  * bits use doubles, which are exact at that size; wider fields use BigInt.
  */
 import type { ByteRange } from '#base/byte-range.ts';
-import { type Int64, toInt64 } from '#node/resp/number.ts';
+import { type Int64, toInt64 } from '#protocol/resp/number.ts';
 
 /** A 64-bit field spans nine bytes if it is not byte-aligned. */
 const MAX_BYTES = 9;

@@ -3,7 +3,7 @@ import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
 import { sizeAllowed } from '#node/commands/string/size-limit.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { readBitOffset } from './bit-offset.ts';
 
 const changed = new Uint8Array(1);

@@ -1,6 +1,6 @@
 /** Implements ASKING as a no-op. Slots migrate atomically, so Holdfast never sends an ASK redirect. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run({ node, reply }: CommandContext): void {
   if (node.clusterMode) reply.ok();

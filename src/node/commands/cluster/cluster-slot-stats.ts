@@ -4,8 +4,8 @@
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { slotAt } from './cluster-slot.ts';
 import { findMember } from './shards.ts';
 

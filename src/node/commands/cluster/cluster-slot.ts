@@ -2,8 +2,8 @@
 import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
 import { mayHoldKeys } from '#node/commands/memory-limits.ts';
 import type { CommandSpec } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 /** Parses argument `at` as a slot number. Returns null if it is invalid. */
 export function slotAt(args: Arguments, at: number): number | null {

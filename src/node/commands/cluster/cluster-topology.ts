@@ -4,8 +4,8 @@
  */
 import type { ClusterMember } from '#node/commands/node-port.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import { describeMember, findMember } from './shards.ts';
 
 const SHARED = { group: 'cluster', keys: [], scope: 'none' } as const;

@@ -5,7 +5,7 @@
 import { SLOT_COUNT } from '#base/slot.ts';
 import { helpOf, withSubcommands } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { clusterCountKeysInSlot, clusterGetKeysInSlot, clusterKeySlot } from './cluster-slot.ts';
 import { clusterSlotStats } from './cluster-slot-stats.ts';
 import { clusterNodes, clusterReplicas, clusterShards, clusterSlots } from './cluster-topology.ts';

@@ -1,7 +1,7 @@
 /** Implements AUTH, which authenticates the connection as a user. */
-import { DEFAULT_USER } from '#node/acl/users.ts';
+import { DEFAULT_USER } from '#protocol/acl/users.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run({ args, reply, session, node }: CommandContext): void {
   if (args.count > 3) {

@@ -1,7 +1,7 @@
 /** Implements CLIENT KILL, which closes client connections on this member. */
 import type { ClientFilter } from '#node/commands/node-port.ts';
 import type { ArgumentDoc, CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { clientType } from './client-type.ts';
 
 /** Parses `option value` pairs into a filter. Returns an error message if they are invalid. */

@@ -1,8 +1,8 @@
 /** Implements CLIENT LIST, which returns one line for each connection on this member. */
 import type { ClientFilter } from '#node/commands/node-port.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { clientType } from './client-type.ts';
 
 /** Parses the arguments into a filter. Returns an error message if they are invalid. */

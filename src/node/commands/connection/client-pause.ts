@@ -1,7 +1,7 @@
 /** Implements CLIENT PAUSE and CLIENT UNPAUSE. A pause delays commands that access keys; other commands still run. */
 import { timeoutArgument } from '#node/commands/blocked-command.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 const SHARED = {
   group: 'connection',

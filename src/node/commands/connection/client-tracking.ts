@@ -3,7 +3,7 @@
  * caches.
  */
 import type { AclCategory, CommandContext, CommandFlag, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import type { TrackedReads, TrackingMode, TrackingState } from './tracking-mode.ts';
 
 const FLAGS: readonly CommandFlag[] = ['noscript', 'loading', 'stale'];

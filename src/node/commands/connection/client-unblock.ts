@@ -1,6 +1,6 @@
 /** Implements CLIENT UNBLOCK, which ends the blocking command of another connection on this member. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run({ args, reply, node }: CommandContext): void {
   const withError = args.count > 3 && args.equalsIgnoreCase(3, 'ERROR');

@@ -4,7 +4,7 @@
  */
 import { helpOf, withSubcommands } from '#node/commands/help.ts';
 import type { AclCategory, CommandContext, CommandFlag, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { clientCapa } from './client-capa.ts';
 import { clientKill, clientKillWithMaxAge } from './client-kill.ts';
 import { clientList } from './client-list.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
-import { sha256 } from '#node/acl/sha256.ts';
+import { sha256 } from '#protocol/acl/sha256.ts';
 import { OPEN_USER, TestHost } from '#node/session/testing/host.ts';
 
 const APP = {

@@ -1,8 +1,8 @@
 /** Implements HELLO, which selects the protocol version and can also authenticate and name the connection. */
 import { latin1 } from '#base/bytes.ts';
-import { resemblesToken } from '#node/acl/login.ts';
+import { resemblesToken } from '#protocol/acl/login.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { isClientName } from './client-name.ts';
 
 function run(context: CommandContext): void {

@@ -1,6 +1,6 @@
 /** Implements PING, which returns PONG or its argument. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run({ args, reply, session }: CommandContext): void {
   if (args.count > 2) {

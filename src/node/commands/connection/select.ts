@@ -1,7 +1,7 @@
 /** Implements SELECT, which switches the connection to another database. Cluster mode has only database 0. */
 import { readDatabase } from '#node/commands/database-argument.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run(context: CommandContext): void {
   const database = readDatabase(context, 1, ERRORS.selectInCluster);

@@ -2,8 +2,8 @@
 import { readTime, type TimeForm } from '#node/commands/expiry.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 interface Conditions {
   nx: boolean;

@@ -4,7 +4,7 @@ import { mayWrite } from '#node/commands/memory-limits.ts';
 import { raiseOn } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { sizeOfFound } from '#node/commands/value-size.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { keyExists, sameKey } from './move-key.ts';
 
 function run(context: CommandContext): void {

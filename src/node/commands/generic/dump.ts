@@ -5,7 +5,7 @@ import { JsonError } from '#node/json/errors.ts';
 import { ExpiringHashWriter } from '#node/rdb/expiring-hash-writer.ts';
 import { WRITTEN_RDB_TYPES } from '#node/rdb/value-types.ts';
 import { ValueWriter } from '#node/rdb/value-writer.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 const payload = new ByteWriter();
 

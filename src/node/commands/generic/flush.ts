@@ -1,6 +1,6 @@
 /** Contains the parts that FLUSHALL and FLUSHDB share. */
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 /**
  * Both options behave the same, because memory is always freed incrementally. Writes an error and returns false if the

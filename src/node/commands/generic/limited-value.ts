@@ -9,7 +9,7 @@ import type { NewValue } from '#node/keyspace/new-value.ts';
 import { JSON_LEVEL, JSON_TYPE_NAME, type TypeName } from '#node/keyspace/record.ts';
 import { TooLargeError } from '#node/rdb/damage.ts';
 import type { ValueVisitor } from '#node/rdb/value-reader.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 /** If the value exceeds the budget or the format level, a method sets {@link refusal} and throws a TooLargeError. */
 export class LimitedValue implements ValueVisitor {

@@ -3,7 +3,7 @@ import { equalBytes } from '#base/bytes.ts';
 import { mayGrow } from '#node/commands/memory-limits.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 /** Returns whether arguments 1 and 2 are the same key. */
 export function sameKey({ args }: CommandContext): boolean {

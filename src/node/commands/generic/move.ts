@@ -2,7 +2,7 @@
 import { readDatabase } from '#node/commands/database-argument.ts';
 import { raise, raiseOn } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run(context: CommandContext): void {
   const { args, keyspace, node, reply, session } = context;

@@ -2,8 +2,8 @@
 import { helpOf } from '#node/commands/help.ts';
 import { hasFieldExpiryCommands } from '#node/commands/server/version.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import { parseInt64 } from '#node/resp/number.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { parseInt64 } from '#protocol/resp/number.ts';
 
 /** Redis shares one object for each integer below this limit and reports a fixed reference count for it. */
 const SHARED_INTEGERS = 10_000;

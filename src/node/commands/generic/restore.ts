@@ -3,7 +3,7 @@ import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { DamagedError, TooLargeError, UnsupportedValueError } from '#node/rdb/damage.ts';
 import { isPayload, readPayload } from '#node/rdb/payload.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { LimitedValue } from './limited-value.ts';
 
 const HIGHEST_FREQUENCY = 255;

@@ -11,9 +11,9 @@ import { raiseStored } from '#node/commands/notify.ts';
 import { mayReadAnyKey } from '#node/commands/permissions.ts';
 import { MemberBuffer } from '#node/commands/set/member-buffer.ts';
 import type { ArgumentDoc, CommandContext, KeySpec } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import { parseAnyDouble, parseDouble } from '#node/resp/number.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { parseAnyDouble, parseDouble } from '#protocol/resp/number.ts';
 import { SortPattern } from './sort-pattern.ts';
 
 /** The result of a key spec that cannot locate a key. The keys that BY and GET read depend on the elements. */

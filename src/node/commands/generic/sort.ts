@@ -1,6 +1,6 @@
 /** Implements SORT, which sorts a list, set or sorted set and optionally stores the result. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 import { NO_KEY, SORT_ARGUMENTS, SORT_KEYS, sortKey } from './sort-elements.ts';
 
 function run(context: CommandContext): void {

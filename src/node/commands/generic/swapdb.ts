@@ -1,7 +1,7 @@
 /** Implements SWAPDB, which exchanges the contents of two databases. It is not available in cluster mode. */
 import { readDatabase } from '#node/commands/database-argument.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run(context: CommandContext): void {
   const { args, node, reply } = context;

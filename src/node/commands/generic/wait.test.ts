@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { type TestClient, TestHost } from '#node/session/testing/host.ts';
 
 function setUp(): { host: TestHost; client: TestClient } {

@@ -5,7 +5,7 @@
  */
 import { answerOrBlock, timeoutArgument } from '#node/commands/blocked-command.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { ReplicationWait } from './await-replication.ts';
 
 function run(context: CommandContext): void {

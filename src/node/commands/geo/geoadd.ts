@@ -2,8 +2,8 @@
 import { raise } from '#node/commands/notify.ts';
 import { findMember } from '#node/commands/sorted-set/find-sorted-set.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { readPosition } from './position-arguments.ts';
 import { type Position, scoreOfPosition } from './position-score.ts';
 

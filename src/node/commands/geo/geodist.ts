@@ -1,7 +1,7 @@
 /** Implements GEODIST, which returns the distance between two members. */
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { distanceBetween } from './distance.ts';
 import { findPosition, metersOfUnit, replyDistance, UNIT_ARGUMENT } from './position-arguments.ts';
 import type { Position } from './position-score.ts';

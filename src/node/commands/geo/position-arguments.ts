@@ -1,7 +1,7 @@
 /** Parses the position and unit arguments of geo commands, and writes positions and distances to replies. */
 import { findMember } from '#node/commands/sorted-set/find-sorted-set.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { MAX_LATITUDE, MAX_LONGITUDE, type Position, positionOfScore } from './position-score.ts';
 
 const UNITS = { M: 1, KM: 1000, FT: 0.3048, MI: 1609.34 } as const;

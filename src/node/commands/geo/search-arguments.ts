@@ -1,6 +1,6 @@
 /** COMMAND DOCS descriptions and key specs for the arguments that the geo search commands share. */
 import type { ArgumentDoc, KeySpec } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 import { UNIT_ARGUMENT } from './position-arguments.ts';
 
 /** The center and shape arguments of GEOSEARCH and GEOSEARCHSTORE. */

@@ -2,7 +2,7 @@
  * Parses the arguments of GEOSEARCH, GEORADIUS and related commands. Errors are detected in the same order as in Redis.
  */
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import type { Shape } from './distance.ts';
 import { findPosition, metersOfUnit, readPosition } from './position-arguments.ts';
 

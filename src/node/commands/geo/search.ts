@@ -8,7 +8,7 @@ import { MemberBuffer } from '#node/commands/set/member-buffer.ts';
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { KeyEvent } from '#node/keyspace/key-events.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { distanceWithin } from './distance.ts';
 import { replyDistance, replyPosition } from './position-arguments.ts';
 import { type Position, positionOfScore } from './position-score.ts';

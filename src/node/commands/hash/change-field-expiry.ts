@@ -2,8 +2,8 @@
 import type { TimeForm } from '#node/commands/expiry.ts';
 import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { expireField, findKeyAndField, firstFieldAt, readFieldTime } from './field-arguments.ts';
 import { findHash, mayExpireFields } from './find-hash.ts';
 

@@ -3,7 +3,7 @@
  */
 import type { TimeForm } from '#node/commands/expiry.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 /** The maximum expiry time of a field, in milliseconds since the epoch. Redis has the same limit. */
 const LATEST_MS = 2 ** 46 - 1;

@@ -2,8 +2,8 @@
 import { putInteger } from '#node/commands/integer-text.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import { addInt64, type Int64, parseInt64 } from '#node/resp/number.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { addInt64, type Int64, parseInt64 } from '#protocol/resp/number.ts';
 import { findField, findHash, setFieldTo } from './find-hash.ts';
 
 function run(context: CommandContext): void {

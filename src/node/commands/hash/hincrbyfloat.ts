@@ -12,7 +12,7 @@ import {
   type LongDouble,
   parseLongDouble,
 } from '#node/data/long-double.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findField, findHash, setFieldTo } from './find-hash.ts';
 
 function run(context: CommandContext): void {

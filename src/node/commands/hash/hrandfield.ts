@@ -1,7 +1,7 @@
 /** Implements HRANDFIELD, which returns random fields of a hash. */
 import { MemberBuffer } from '#node/commands/set/member-buffer.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findHash, replyField, replyFieldValue } from './find-hash.ts';
 
 /**

@@ -2,7 +2,7 @@
 import { expirationArgument, TIME_FORMS, TIME_OPTIONS } from '#node/commands/expiry.ts';
 import { raise, raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { hasValidVectors } from './check-vectors.ts';
 import { findKeyAndField, readFieldTime } from './field-arguments.ts';
 import { findHash, mayExpireFields, setFieldTo } from './find-hash.ts';

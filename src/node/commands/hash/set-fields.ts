@@ -1,7 +1,7 @@
 /** Shared implementation of HSET and its deprecated form HMSET, which set hash fields. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { hasValidVectors } from './check-vectors.ts';
 import { findHash, setField } from './find-hash.ts';
 

@@ -2,7 +2,7 @@
 import { sameBytes, viewOf } from '#base/copy.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { findString } from '#node/commands/string/find-string.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { HEADER_BYTES, isHyperLogLog, Registers } from './registers.ts';
 
 /**

@@ -1,7 +1,7 @@
 /** Implements PFADD, which adds elements to a HyperLogLog. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { element, hashElement } from './element-hash.ts';
 import { findHyperLogLog, loadRegisters, storeRegisters } from './find-hyperloglog.ts';
 import { denseRegister, HEADER_BYTES, isDense, STALE, STALE_AT } from './registers.ts';

@@ -1,7 +1,7 @@
 /** Implements PFCOUNT, which estimates the number of distinct elements in one or more HyperLogLogs. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import { toInt64 } from '#node/resp/number.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { toInt64 } from '#protocol/resp/number.ts';
 import { estimate } from './estimate.ts';
 import { findHyperLogLog } from './find-hyperloglog.ts';
 import { COUNT_AT, countValues, REGISTERS, STALE, STALE_AT, mergeInto } from './registers.ts';

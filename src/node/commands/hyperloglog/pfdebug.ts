@@ -1,6 +1,6 @@
 /** Implements PFDEBUG, which inspects or converts the encoding of a HyperLogLog. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findHyperLogLog, loadRegisters, storeRegisters } from './find-hyperloglog.ts';
 import { denseRegister, describeRuns, HEADER_BYTES, isDense, REGISTERS } from './registers.ts';
 

@@ -1,7 +1,7 @@
 /** Implements PFMERGE, which merges several HyperLogLogs into one. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findHyperLogLog, loadRegisters, storeRegisters } from './find-hyperloglog.ts';
 import { isDense, REGISTERS, mergeInto } from './registers.ts';
 

@@ -1,6 +1,6 @@
 /** Implements PFSELFTEST, which checks the accuracy of HyperLogLog estimates. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { element, hashElement } from './element-hash.ts';
 import { estimate } from './estimate.ts';
 import { countValues, REGISTERS, Registers } from './registers.ts';

@@ -17,9 +17,9 @@ import { TextOutput } from '#node/json/text/output.ts';
 import type { KeyEvent } from '#node/keyspace/key-events.ts';
 import { JSON_TYPE_NAME } from '#node/keyspace/record.ts';
 import { jsonType } from '#node/keyspace/types/json/declaration.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 
 /** A planned change to the key in argument `keyAt`. */
 export interface Change {

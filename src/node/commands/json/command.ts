@@ -8,7 +8,7 @@ import type {
 } from '#node/commands/spec.ts';
 import { JsonError } from '#node/json/errors.ts';
 import { JSON_LEVEL } from '#node/keyspace/record.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { JsonCall } from './call.ts';
 
 export const KEY: ArgumentDoc = { name: 'key', type: 'key', keySpecIndex: 0 };

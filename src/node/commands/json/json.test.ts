@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
 import { parseEventClasses } from '#node/keyspace/key-events.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { TestHost } from '#node/session/testing/host.ts';
 
 const DOCUMENT = '{"n":1,"s":"a\\n","b":true,"a":[1,2.0,[3]],"o":{"n":2.5,"z":null}}';

@@ -10,7 +10,7 @@ import { compute, type Operation, parseNumber } from '#node/json/text/numbers.ts
 import { kindOf } from '#node/json/text/scan.ts';
 import { unquote } from '#node/json/text/strings.ts';
 import type { KeyEvent } from '#node/keyspace/key-events.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { JsonCall } from './call.ts';
 import { jsonCommand, KEY, OPTIONAL_PATH, PATH, VALUE } from './command.ts';
 import { readMatches, requireKind, updateMatches } from './matches.ts';

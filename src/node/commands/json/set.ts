@@ -22,7 +22,7 @@ import type { Path, Selector } from '#node/json/path/syntax.ts';
 import type { JsonValue } from '#node/json/text/compact.ts';
 import { COLON } from '#node/json/text/scan.ts';
 import type { KeyEvent } from '#node/keyspace/key-events.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import type { Change, JsonCall } from './call.ts';
 import { checkVectors } from './check-vectors.ts';
 import { jsonCommand, KEY, PATH, VALUE } from './command.ts';

@@ -6,7 +6,7 @@ import { VISIT_COST } from '#node/json/limits.ts';
 import { selectAll } from '#node/json/path/select.ts';
 import { parseNumber } from '#node/json/text/numbers.ts';
 import { unquote } from '#node/json/text/strings.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { JsonCall } from './call.ts';
 import { jsonCommand, KEY, OPTIONAL_PATH } from './command.ts';
 import { readMatches, requireKind } from './matches.ts';

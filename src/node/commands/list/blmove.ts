@@ -1,6 +1,6 @@
 /** Implements BLMOVE, the blocking variant of LMOVE. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { blockingMove } from './blocking-move.ts';
 import { readEnd } from './find-list.ts';
 

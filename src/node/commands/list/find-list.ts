@@ -1,7 +1,7 @@
 /** Helpers for list commands that look up a list, resolve index ranges and write elements. */
 import type { CommandContext } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 /** Looks up the list named by argument `keyAt`. Writes an error and returns 'refused' if the key has another type. */
 export function findList(context: CommandContext, keyAt: number): 'found' | 'none' | 'refused' {

@@ -1,6 +1,6 @@
 /** Implements LINDEX, which returns the list element at an index. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findList } from './find-list.ts';
 
 function run(context: CommandContext): void {

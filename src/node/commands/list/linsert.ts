@@ -2,7 +2,7 @@
 import { equalBytes } from '#base/bytes.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findList } from './find-list.ts';
 
 function run(context: CommandContext): void {

@@ -1,6 +1,6 @@
 /** Implements LMOVE, which moves an element from either end of a list to either end of another. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { readEnd } from './find-list.ts';
 import { moveElement } from './move-element.ts';
 

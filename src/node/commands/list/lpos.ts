@@ -1,8 +1,8 @@
 /** Implements LPOS, which returns the indexes of matching list elements. */
 import { equalBytes } from '#base/bytes.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findList } from './find-list.ts';
 
 const MIN_RANK = -0x7fff_ffff_ffff_ffffn;

@@ -1,6 +1,6 @@
 /** Implements LRANGE, which returns the list elements between two indexes. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findList, rangeStart, rangeStop, replyElements } from './find-list.ts';
 
 function run(context: CommandContext): void {

@@ -1,7 +1,7 @@
 /** Implements LREM, which removes the list elements that equal a value. */
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findList } from './find-list.ts';
 
 function run(context: CommandContext): void {

@@ -2,7 +2,7 @@
 import { replyIsLost } from '#node/commands/memory-limits.ts';
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findList, replyElements } from './find-list.ts';
 
 /** Pops one element, or the count in argument 2, from one end of the list. */

@@ -1,7 +1,7 @@
 /** Shared implementation of LMPOP and BLMPOP, which pop elements from the first non-empty list among several keys. */
 import { readKeysEnd, readPopCount } from '#node/commands/pop-from-first.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findList, readEnd } from './find-list.ts';
 import { popRange } from './pop-elements.ts';
 

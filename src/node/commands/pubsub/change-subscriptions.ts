@@ -6,7 +6,7 @@ import { fromLatin1, latin1 } from '#base/bytes.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { writeConfirmation } from '#node/pubsub/message.ts';
 import type { SubscriptionKind } from '#node/pubsub/subscriptions.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 /** Subscribes to all arguments. */
 export function subscribeTo(kind: SubscriptionKind, context: CommandContext): void {

@@ -4,7 +4,7 @@ import { globMatches } from '#base/glob.ts';
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import type { SubscriptionKind } from '#node/pubsub/subscriptions.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 function listChannels(kind: SubscriptionKind, { args, node, reply }: CommandContext): void {
   if (args.count > 3) {

@@ -1,6 +1,6 @@
 /** The command spec and argument parsing shared by EVAL, FCALL and their variants: `name-or-text numkeys key… arg…`. */
 import type { CommandContext, CommandFlag, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 export const FIRST_KEY = 3;
 

@@ -1,6 +1,6 @@
 /** Implements EVAL, EVALSHA and their read-only variants, which run a Lua script as one execution unit. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { callSpec, FIRST_KEY, keyCountArgument } from './call-spec.ts';
 import { SHA1_LENGTH } from './scripts-port.ts';
 

@@ -1,6 +1,6 @@
 /** Implements FCALL and FCALL_RO, which run a library function as one execution unit. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { callSpec, FIRST_KEY, keyCountArgument } from './call-spec.ts';
 
 /** @param readOnly the function may not write */

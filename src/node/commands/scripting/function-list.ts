@@ -3,8 +3,8 @@ import { fromLatin1 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { SCRIPT_FLAGS } from '#node/lua/engine.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { LoadedLibrary } from './functions-port.ts';
 
 interface Options {

@@ -1,6 +1,6 @@
 /** Implements FUNCTION LOAD, which adds a function library or replaces an existing one. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run({ args, node, reply }: CommandContext): void {
   const last = args.count - 1;

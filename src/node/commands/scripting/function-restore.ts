@@ -4,7 +4,7 @@ import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { DamagedError, TooLargeError } from '#node/rdb/damage.ts';
 import { readFunctionPayload, writeFunctionPayload } from '#node/rdb/function-payload.ts';
 import { isPayload } from '#node/rdb/payload.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import type { LoadPolicy } from './functions-port.ts';
 
 const POLICIES: ReadonlyMap<string, LoadPolicy> = new Map([

@@ -1,7 +1,7 @@
 /** Implements FUNCTION STATS and FUNCTION KILL, which report on and stop the running function. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import { answerKill } from './script.ts';
 import type { RunningScript } from './scripts-port.ts';
 

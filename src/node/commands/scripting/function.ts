@@ -4,7 +4,7 @@
  */
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { functionList } from './function-list.ts';
 import { functionLoad } from './function-load.ts';
 import { functionDump, functionRestore } from './function-restore.ts';

@@ -1,8 +1,8 @@
 /** Splits the source of a function library into its shebang line, such as `#!lua name=mylib`, and its Lua code. */
 import { text } from '#base/bytes.ts';
-import { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import { splitInline } from '#node/resp/inline.ts';
+import { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { splitInline } from '#protocol/resp/inline.ts';
 
 const HASH = 0x23;
 const EXCLAMATION = 0x21;

@@ -4,8 +4,8 @@
  */
 import { helpOf, withSubcommands } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import { type KillOutcome, SHA1_LENGTH } from './scripts-port.ts';
 
 function runLoad({ args, reply, node }: CommandContext): void {

@@ -1,7 +1,7 @@
 /** The interface through which commands cache and run Lua scripts. `#node/session` implements it. */
 import type { CommandContext } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 
 export const SHA1_LENGTH = 40;
 

@@ -1,5 +1,5 @@
 /** Implements the commands that create, extend, drop and list indexes. */
-import { KEY_READ, KEY_READ_WRITE } from '#node/acl/selector.ts';
+import { KEY_READ, KEY_READ_WRITE } from '#protocol/acl/selector.ts';
 import { stringOf } from '#node/search/argument.ts';
 import { ArgumentReader } from '#node/search/argument-reader.ts';
 import { parseSchema } from '#node/search/schema/parse.ts';

@@ -4,7 +4,7 @@
  */
 import { latin1, utf8 } from '#base/bytes.ts';
 import { replyDialect } from '#node/commands/reply-dialect.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { IndexDefinition } from '#node/search/catalog/catalog.ts';
 import type { IndexStatistics } from '#node/search/index/search-index.ts';
 import type { Field } from '#node/search/schema/schema.ts';

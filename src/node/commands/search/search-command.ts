@@ -3,7 +3,7 @@
  * blocked meanwhile, unless the task completes at once.
  */
 import { invariant } from '#base/invariant.ts';
-import { KEY_READ } from '#node/acl/selector.ts';
+import { KEY_READ } from '#protocol/acl/selector.ts';
 import { answerOrBlock } from '#node/commands/blocked-command.ts';
 import { mayUsePrefixes } from '#node/commands/permissions.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';

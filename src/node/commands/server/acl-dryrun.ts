@@ -2,8 +2,8 @@
 import { type DeniedAt, checkPermissions, describeDenial } from '#node/commands/permissions.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { findRedisCommand } from '#node/commands/unsupported-commands.ts';
-import { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { entryOf, tail } from './command-argument.ts';
 
 const deniedAt: DeniedAt = { argument: 0 };

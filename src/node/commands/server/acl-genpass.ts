@@ -1,7 +1,7 @@
 /** Implements ACL GENPASS, which generates a cryptographically secure random password. */
 import { hex } from '#base/bytes.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 const BITS_DEFAULT = 256;
 const BITS_MAX = 4096;

@@ -1,7 +1,7 @@
 /** Implements ACL GETUSER, which returns a user's flags and permissions. */
-import type { Selector } from '#node/acl/selector.ts';
+import type { Selector } from '#protocol/acl/selector.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 
 function writeRules(reply: ReplyWriter, selector: Selector): void {
   reply.bulkText('commands');

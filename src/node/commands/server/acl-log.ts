@@ -1,6 +1,6 @@
 /** Implements ACL LOG, which lists the logins and commands that this member recently denied. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 const COUNT_DEFAULT = 10;
 

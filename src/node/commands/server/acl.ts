@@ -2,10 +2,10 @@
  * Implements the ACL container command and its simple subcommands. The operator manages users and delivers them with
  * the settings in the log, so ACL is read-only: SETUSER, DELUSER, LOAD and SAVE do not exist.
  */
-import { ACL_CATEGORIES, isCategory } from '#node/acl/categories.ts';
+import { ACL_CATEGORIES, isCategory } from '#protocol/acl/categories.ts';
 import { helpOf } from '#node/commands/help.ts';
 import type { AclCategory, CommandFlag, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { aclDryRun } from './acl-dryrun.ts';
 import { aclGenPass } from './acl-genpass.ts';
 import { aclGetUser } from './acl-getuser.ts';

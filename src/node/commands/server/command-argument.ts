@@ -1,6 +1,6 @@
 /** Helpers for ACL DRYRUN and COMMAND GETKEYS, which take another command as their arguments. */
 import type { CommandEntry, CommandIndex } from '#node/commands/command-index.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 
 /** Fills `out` with the arguments of `args` starting at `first`. Both refer to the same bytes. */
 export function tail(args: Arguments, first: number, out: Arguments): Arguments {

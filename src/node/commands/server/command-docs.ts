@@ -1,7 +1,7 @@
 /** Writes the COMMAND DOCS reply for one command (redis.io/commands/command-docs). */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { ArgumentDoc } from '#node/commands/spec.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import { COMMAND_HISTORY } from './command-history.ts';
 
 /** Writes the pairs of a map reply and counts them. Undefined values are omitted. */

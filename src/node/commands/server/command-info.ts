@@ -1,7 +1,7 @@
 /** Writes the COMMAND and COMMAND INFO reply for one command (redis.io/commands/command). */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { CommandFlag, CommandSpec, KeySpec } from '#node/commands/spec.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 
 /** The first key, last key (negative counts from the end) and step, for clients that do not support key specs. */
 export interface LegacyRange {

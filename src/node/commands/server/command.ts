@@ -1,14 +1,14 @@
 /** Implements COMMAND and its subcommands, which describe the commands that the server supports. */
 import { utf8 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
-import { isCategory } from '#node/acl/categories.ts';
+import { isCategory } from '#protocol/acl/categories.ts';
 import { type CommandEntry, keyFlags } from '#node/commands/command-index.ts';
 import { helpOf } from '#node/commands/help.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
 import { mayHoldKeys } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandFlag, CommandSpec } from '#node/commands/spec.ts';
-import { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { entryOf, tail } from './command-argument.ts';
 import { writeCommandDocs } from './command-docs.ts';
 import { writeCommandInfo } from './command-info.ts';

@@ -9,7 +9,7 @@ import { helpOf } from '#node/commands/help.ts';
 import type { NodePort } from '#node/commands/node-port.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { parseEventClasses } from '#node/keyspace/key-events.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { type EffectiveSetting, effectiveSettings } from './effective-settings.ts';
 import type { ServerSettings } from './settings.ts';
 

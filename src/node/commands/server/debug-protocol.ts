@@ -1,7 +1,7 @@
 /** Implements DEBUG PROTOCOL, which returns a sample reply of a given RESP type for testing clients. */
 import { latin1, utf8 } from '#base/bytes.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 const BIG_NUMBER = 1234567999999999999999999999999999999n;
 

@@ -9,8 +9,8 @@ import { writeHelp } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { storedNameIn } from '#node/keyspace/databases.ts';
 import type { KeyType } from '#node/keyspace/keyspace.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import { replyOfType } from './debug-protocol.ts';
 import { NO_DIGEST, valueDigest } from './value-digest.ts';
 

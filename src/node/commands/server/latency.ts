@@ -5,7 +5,7 @@
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import type { LatencyEvent } from './latency-events.ts';
 import { latencyGraph } from './latency-graph.ts';
 

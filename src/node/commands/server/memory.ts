@@ -1,7 +1,7 @@
 /** Implements MEMORY, which reports the memory usage of individual keys and of this member. */
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { fragmentationOf } from './fragmentation.ts';
 
 function runUsage({ args, keyspace, reply }: CommandContext): void {

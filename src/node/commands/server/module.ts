@@ -1,7 +1,7 @@
 /** Implements MODULE LIST, which tools send to detect features. Holdfast cannot load modules. */
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandSpec } from '#node/commands/spec.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 
 /** The Redis modules whose commands are built in. Clients enable features by this version, 2.8.10. */
 export const MODULES = [

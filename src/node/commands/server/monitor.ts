@@ -1,6 +1,6 @@
 /** Implements MONITOR, which streams the commands that run on this member to the connection. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run({ reply, session }: CommandContext): void {
   if (session.inTransaction) {

@@ -4,7 +4,7 @@
  * every command is timed.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 import { LatencyEvents } from './latency-events.ts';
 import type { ServerSettings } from './settings.ts';
 import { SlowLog, loggedArguments } from './slow-log.ts';

@@ -4,7 +4,7 @@
  */
 import { utf8 } from '#base/bytes.ts';
 import type { CommandSpec } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 
 /**
  * The maximum number of arguments stored per command. If there are more, the last one reports how many were omitted.

@@ -1,7 +1,7 @@
 /** Implements SLOWLOG, which reports the most recent slow commands on this member. */
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 const COUNT_DEFAULT = 10;
 

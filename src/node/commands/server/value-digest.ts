@@ -6,7 +6,7 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1 } from '#base/bytes.ts';
 import { halfSipHash } from '#node/data/half-sip-hash.ts';
 import type { ElementVisitor, Keyspace, KeyType } from '#node/keyspace/keyspace.ts';
-import { formatDouble } from '#node/resp/number.ts';
+import { formatDouble } from '#protocol/resp/number.ts';
 
 const LANES = 5;
 

@@ -1,6 +1,6 @@
 /** Helpers for set commands that look up a set, test membership and write its members. */
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 /** Looks up the set named by argument `keyAt`. Writes an error and returns 'refused' if the key has another type. */
 export function findSet(context: CommandContext, keyAt: number): 'found' | 'none' | 'refused' {

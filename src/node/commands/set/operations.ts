@@ -6,7 +6,7 @@
 import { mayStore } from '#node/commands/memory-limits.ts';
 import { raiseStored } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findSet } from './find-set.ts';
 import { MemberBuffer } from './member-buffer.ts';
 

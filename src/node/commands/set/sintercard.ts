@@ -1,6 +1,6 @@
 /** Implements SINTERCARD, which counts the members that are in all the given sets, up to an optional limit. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { countShared } from './operations.ts';
 
 function run(context: CommandContext): void {

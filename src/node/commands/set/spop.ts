@@ -2,7 +2,7 @@
 import { effectBytesOf, mayWrite, replyIsLost } from '#node/commands/memory-limits.ts';
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
+import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import { findSet, replyAllMembers } from './find-set.ts';
 
 function run(context: CommandContext): void {

@@ -1,6 +1,6 @@
 /** Implements SRANDMEMBER, which returns random members of a set. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findSet } from './find-set.ts';
 import { MemberBuffer } from './member-buffer.ts';
 

@@ -5,9 +5,9 @@
  */
 import { compareBytes } from '#base/bytes.ts';
 import type { SortedSets } from '#node/keyspace/types/sorted-set/api.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { parseShortDecimal } from '#node/resp/double.ts';
-import { parseAnyDouble } from '#node/resp/number.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { parseShortDecimal } from '#protocol/resp/double.ts';
+import { parseAnyDouble } from '#protocol/resp/number.ts';
 
 const ROUND = 0x28;
 const SQUARE = 0x5b;

@@ -1,7 +1,7 @@
 /** Helpers for sorted-set commands that look up a sorted set, find members and write them to the reply. */
 import { effectBytesOf, mayWrite } from '#node/commands/memory-limits.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 /**
  * Looks up the sorted set named by argument `keyAt`. Writes an error and returns 'refused' if the key has another type.

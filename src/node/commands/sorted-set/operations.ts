@@ -6,7 +6,7 @@
  */
 import { mayHoldKeys } from '#node/commands/memory-limits.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { type Aggregate, aggregated, ScoredMembers } from './scored-members.ts';
 
 export type SortedSetOperation = 'union' | 'intersection' | 'difference';

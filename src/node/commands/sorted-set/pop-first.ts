@@ -3,7 +3,7 @@
  */
 import { readKeysEnd, readPopCount } from '#node/commands/pop-from-first.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findSortedSet } from './find-sorted-set.ts';
 import { mayPop, popMembers } from './pop-members.ts';
 

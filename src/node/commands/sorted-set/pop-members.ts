@@ -2,7 +2,7 @@
 import { replyIsLost } from '#node/commands/memory-limits.ts';
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findSortedSet, mayRemoveRanks } from './find-sorted-set.ts';
 
 /** Runs ZPOPMIN or ZPOPMAX. In RESP3, members and scores are nested in pairs if a count is given. */

@@ -4,7 +4,7 @@
  * so a range query allocates nothing.
  */
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { type Bounds, MemberBounds, ScoreBounds } from './bounds.ts';
 import { beginMembers, findSortedSet, replyMember } from './find-sorted-set.ts';
 

@@ -1,6 +1,6 @@
 /** Shared implementation of ZRANK and ZREVRANK, which return the rank of a sorted-set member. */
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findMember, findSortedSet } from './find-sorted-set.ts';
 
 /** Replies with the rank of the member in argument 2, and with its score if requested. */

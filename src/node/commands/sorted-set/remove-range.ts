@@ -2,7 +2,7 @@
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { KeyEvent } from '#node/keyspace/key-events.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import type { Bounds } from './bounds.ts';
 import { findSortedSet, mayRemoveRanks } from './find-sorted-set.ts';
 

@@ -1,6 +1,6 @@
 /** Implements ZLEXCOUNT, which counts the members in a lexicographic range. It assumes that all scores are equal. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { MemberBounds } from './bounds.ts';
 import { findSortedSet } from './find-sorted-set.ts';
 

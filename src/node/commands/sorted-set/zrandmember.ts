@@ -1,6 +1,6 @@
 /** Implements ZRANDMEMBER, which returns random members of a sorted set. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { beginMembers, findSortedSet, replyMember } from './find-sorted-set.ts';
 
 /**

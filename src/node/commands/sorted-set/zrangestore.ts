@@ -1,6 +1,6 @@
 /** Implements ZRANGESTORE, which copies a range of a sorted set to a destination key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findSortedSet } from './find-sorted-set.ts';
 import { RangeQuery } from './range-query.ts';
 import { ScoredMembers } from './scored-members.ts';

@@ -3,7 +3,7 @@
  * only some of them.
  */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { MemberBounds } from './bounds.ts';
 import { removeWithin } from './remove-range.ts';
 

@@ -1,6 +1,6 @@
 /** Implements ZREMRANGEBYSCORE, which removes the members whose scores are in a range. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { ScoreBounds } from './bounds.ts';
 import { removeWithin } from './remove-range.ts';
 

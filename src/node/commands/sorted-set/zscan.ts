@@ -1,7 +1,7 @@
 /** Implements ZSCAN, which iterates over the members and scores of a sorted set with a cursor. */
 import { type Elements, scanCollection } from '#node/commands/scan-collection.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { formatDouble, formatSeventeenDigits } from '#node/resp/number.ts';
+import { formatDouble, formatSeventeenDigits } from '#protocol/resp/number.ts';
 import { findSortedSet } from './find-sorted-set.ts';
 
 function open({ keyspace, reply }: CommandContext): Elements {

@@ -6,7 +6,7 @@
 import { mayWrite } from '#node/commands/memory-limits.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
 import { StreamId } from '#node/data/stream/id.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { parseId, readId } from './id-argument.ts';
 
 export const POLICIES = ['KEEPREF', 'DELREF', 'ACKED'] as const;

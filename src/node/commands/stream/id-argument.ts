@@ -1,9 +1,9 @@
 /** Parses stream IDs in arguments, with the Redis error messages, and writes IDs to replies. */
 import type { CommandContext } from '#node/commands/spec.ts';
 import { LONGEST_ID_TEXT, type StreamId } from '#node/data/stream/id.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 
 const MINUS = 0x2d;
 const PLUS = 0x2b;

@@ -1,8 +1,8 @@
 /** Parses the arguments of XREAD and XREADGROUP. Errors are detected in the same order as in Redis. */
 import { timeoutArgument } from '#node/commands/blocked-command.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 /** Returns the index of the first key, or -1. A group or a consumer can be named `STREAMS`. */
 export function firstStreamKey(args: Arguments): number {

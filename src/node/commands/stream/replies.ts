@@ -1,7 +1,7 @@
 /** Helpers for stream commands that look up a stream or consumer group and write entries to the reply. */
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { StreamId } from '#node/data/stream/id.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { replyId } from './id-argument.ts';
 
 /** Looks up the stream named by argument `keyAt`. Writes an error and returns 'refused' if the key has another type. */

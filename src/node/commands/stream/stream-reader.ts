@@ -12,7 +12,7 @@ import {
 } from '#node/commands/memory-limits.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { HIGHEST, StreamId } from '#node/data/stream/id.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { maxPendingChanges, useConsumer } from './consumers.ts';
 import { isCharacter, readId, replyId } from './id-argument.ts';
 import { type ReadForm, ReadOptions } from './read-options.ts';

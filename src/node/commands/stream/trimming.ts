@@ -4,8 +4,8 @@
  */
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
 import { StreamId } from '#node/data/stream/id.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { POLICIES, type Policy, releaseEntry } from './deletion.ts';
 import type { EntryId } from './entry-id.ts';
 import { isCharacter, readId } from './id-argument.ts';

@@ -1,7 +1,7 @@
 /** Implements XACK, which removes processed entries from a consumer group's pending list. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { StreamId } from '#node/data/stream/id.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { maxPendingChanges } from './consumers.ts';
 import { checkIds, parseId } from './id-argument.ts';
 import { findGroup, findStream } from './replies.ts';

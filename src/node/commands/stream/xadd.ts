@@ -2,7 +2,7 @@
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { HIGHEST, LOWEST } from '#node/data/stream/id.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { EntryId } from './entry-id.ts';
 import { replyId } from './id-argument.ts';
 import { findStream } from './replies.ts';

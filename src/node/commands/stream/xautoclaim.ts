@@ -2,7 +2,7 @@
 import { mayGrow } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { StreamId } from '#node/data/stream/id.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { maxPendingChanges, useConsumer } from './consumers.ts';
 import { readRangeStart, replyId } from './id-argument.ts';
 import { findGroupOfKey, replyEntry } from './replies.ts';

@@ -2,7 +2,7 @@
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { HIGHEST, LOWEST } from '#node/data/stream/id.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { replyId } from './id-argument.ts';
 import { findGroup, findStream, replyEntries, replyEntry } from './replies.ts';
 

@@ -1,7 +1,7 @@
 /** Implements DECRBY, which subtracts an amount from the integer stored at a key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import { INT64_MIN } from '#node/resp/number.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { INT64_MIN } from '#protocol/resp/number.ts';
 import { increment } from './increment.ts';
 
 function run(context: CommandContext): void {

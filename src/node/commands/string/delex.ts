@@ -1,8 +1,8 @@
 /** Implements DELEX, which deletes a key, optionally only if its string meets a condition. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec, KeyFlag } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { meetsCondition, VALUE_CONDITION_ARGUMENTS, valueConditionAt } from './value-condition.ts';
 
 const DELETED: readonly KeyFlag[] = ['RM', 'delete'];

@@ -1,7 +1,7 @@
 /** Helpers for string commands that look up, compare, return and set a string value. */
 import { equalBytes } from '#base/bytes.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 /** Looks up the string named by argument `i`. Writes an error and returns 'refused' if the key has another type. */
 export function findString(context: CommandContext, i: number): 'found' | 'none' | 'refused' {

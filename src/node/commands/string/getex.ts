@@ -3,7 +3,7 @@ import { expirationArgument, readTime, TIME_FORMS } from '#node/commands/expiry.
 import { expireAt } from '#node/commands/generic/change-expiry.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findString, replyValue } from './find-string.ts';
 import { readSetOptions, type SetOptions } from './set-options.ts';
 

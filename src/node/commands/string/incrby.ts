@@ -1,6 +1,6 @@
 /** Implements INCRBY, which adds an amount to the integer stored at a key. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { increment } from './increment.ts';
 
 function run(context: CommandContext): void {

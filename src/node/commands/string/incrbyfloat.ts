@@ -11,7 +11,7 @@ import {
   LONG_DOUBLE_ZERO,
   parseLongDouble,
 } from '#node/data/long-double.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findString } from './find-string.ts';
 
 function run(context: CommandContext): void {

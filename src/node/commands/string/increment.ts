@@ -2,8 +2,8 @@
 import { putInteger } from '#node/commands/integer-text.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import { addInt64, type Int64, parseInt64 } from '#node/resp/number.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { addInt64, type Int64, parseInt64 } from '#protocol/resp/number.ts';
 import { findString } from './find-string.ts';
 
 /** Adds `by` to the integer in the key in argument 1 (0 if the key does not exist) and replies with the result. */

@@ -1,6 +1,6 @@
 /** Implements LCS, which finds the longest common subsequence of two strings. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { MAX_STRING_BYTES } from './size-limit.ts';
 import {
   type CommonSubsequence,

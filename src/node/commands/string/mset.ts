@@ -2,7 +2,7 @@
 import { countKeys } from '#node/commands/each-key.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { setToArgument } from './find-string.ts';
 
 function run(context: CommandContext): void {

@@ -2,7 +2,7 @@
 import { expirationArgument, readTime, TIME_FORMS } from '#node/commands/expiry.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { setToArgument } from './find-string.ts';
 import { readSetOptions } from './set-options.ts';
 

@@ -1,6 +1,6 @@
 /** Implements MSETNX, which stores strings at several keys if none of the keys exists. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { setPair } from './mset.ts';
 
 function run(context: CommandContext): void {

@@ -1,6 +1,6 @@
 /** Shared implementation of GETRANGE and its old name SUBSTR, which return a byte range of a string. */
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findString } from './find-string.ts';
 
 /** Replies with a byte range of a string. Both offsets are inclusive, and negative offsets count from the end. */

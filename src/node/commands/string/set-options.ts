@@ -1,6 +1,6 @@
 /** Parses the options of SET, MSETEX and GETEX (Redis: parseExtendedStringArgumentsOrReply). */
 import { type TIME_FORMS, TIME_OPTIONS } from '#node/commands/expiry.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 import { type ValueCondition, valueConditionAt } from './value-condition.ts';
 
 export interface SetOptions {

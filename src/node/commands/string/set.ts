@@ -2,8 +2,8 @@
 import { readTime, TIME_FORMS } from '#node/commands/expiry.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec, KeyFlag } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findString, replyValue, setToArgument } from './find-string.ts';
 import { readSetOptions } from './set-options.ts';
 import { meetsCondition, type ValueCondition, wantsDifference } from './value-condition.ts';

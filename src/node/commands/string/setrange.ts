@@ -1,7 +1,7 @@
 /** Implements SETRANGE, which overwrites part of a string. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { findString } from './find-string.ts';
 import { sizeAllowed } from './size-limit.ts';
 

@@ -1,7 +1,7 @@
 /** Enforces the maximum string length for commands that can extend a string. */
 import { mayWrite } from '#node/commands/memory-limits.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
+import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 
 /** Redis' default `proto-max-bulk-len`, in bytes. */
 export const MAX_STRING_BYTES = 512 * 1024 * 1024;

@@ -1,8 +1,8 @@
 /** The conditions of SET and DELEX that compare a string with a given value or digest. */
 import { xxh3 } from '#base/xxh3.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { equalsValue } from './find-string.ts';
 
 const VALUE_CONDITIONS = ['IFEQ', 'IFNE', 'IFDEQ', 'IFDNE'] as const;

@@ -15,10 +15,10 @@ import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { type CommandLevel, engineOf } from '#node/commands/server/version.ts';
 import { admittedCommands, COMMANDS } from '#node/commands/table.ts';
 import { Keyspace } from '#node/keyspace/keyspace.ts';
-import { Arguments } from '#node/resp/arguments.ts';
-import { RequestDecoder } from '#node/resp/decoder.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import { ReplyWriter } from '#node/resp/reply.ts';
+import { Arguments } from '#protocol/resp/arguments.ts';
+import { RequestDecoder } from '#protocol/resp/decoder.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { ReplyWriter } from '#protocol/resp/reply.ts';
 
 const INDEX = new CommandIndex(COMMANDS);
 

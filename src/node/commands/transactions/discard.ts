@@ -1,6 +1,6 @@
 /** Implements DISCARD, which drops the commands queued since MULTI and unwatches all keys. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run({ reply, session }: CommandContext): void {
   if (!session.inTransaction) {

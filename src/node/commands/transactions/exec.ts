@@ -3,7 +3,7 @@
  * completely or not at all (rule W4 in docs/internals/write-path.md).
  */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run(context: CommandContext): void {
   if (context.session.inTransaction) context.runQueued();

@@ -1,6 +1,6 @@
 /** Implements MULTI, which starts a transaction: the following commands are queued until EXEC. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run({ reply, session }: CommandContext): void {
   if (session.inTransaction) {

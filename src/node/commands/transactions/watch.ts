@@ -1,7 +1,7 @@
 /** Implements WATCH, which makes the next EXEC abort if one of the given keys changes first. */
 import { mayHoldKeys } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run(context: CommandContext): void {
   const { args, reply, session } = context;

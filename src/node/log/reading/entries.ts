@@ -4,7 +4,7 @@
  */
 import { invariant } from '#base/invariant.ts';
 import { countTransientBytes } from '#node/gc/collect.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import { LogCorruptionError } from '#node/log/errors.ts';
 import type { Files } from '#node/log/files.ts';
 import {

@@ -4,7 +4,7 @@
  *
  * Invariant: entries are returned only if the log has not been truncated or restarted since their load began.
  */
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 
 /** A shard has at most this many followers. */
 const MAX_LOADS = 8;

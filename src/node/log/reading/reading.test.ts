@@ -8,7 +8,7 @@ import { Prng } from '#base/prng.ts';
 import { nativeModule } from '#node/io/native/module.ts';
 import { AVAILABLE_PATHS, HAS_NATIVE_MODULE } from '#node/io/testing/paths.ts';
 import type { IoPath } from '#node/io/transport.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import { KeyRing, NO_KEYS } from '#node/log/cipher.ts';
 import { DirectFiles } from '#node/log/direct-files.ts';
 import { type Files, nodeFiles } from '#node/log/files.ts';

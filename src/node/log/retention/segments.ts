@@ -6,7 +6,7 @@
  * are therefore committed.
  */
 import path from 'node:path';
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import { LogCorruptionError } from '#node/log/errors.ts';
 import {
   alignUp,

@@ -4,7 +4,7 @@
  * deliberately simple and slow.
  */
 import assert from 'node:assert/strict';
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import type { HardState } from '#node/raft/hard-state.ts';
 import type { Persist } from '#node/raft/raft.ts';
 import type { RecoveredLog } from '../options.ts';

@@ -4,10 +4,10 @@ import {
   decodeMigrationEntry,
   encodeMigrationEntry,
   type MigrationEntry,
-} from '#node/migration/entries.ts';
+} from '#protocol/slots/entries.ts';
 import type { MigrationFrame } from '#node/migration/frames.ts';
 import type { Digesting, MigrationHost } from '#node/migration/host.ts';
-import { Ledger } from '#node/migration/ledger.ts';
+import { Ledger } from '#protocol/slots/ledger.ts';
 
 export interface TestHost {
   readonly host: MigrationHost;

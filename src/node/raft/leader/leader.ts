@@ -7,7 +7,7 @@
  */
 import { invariant } from '#base/invariant.ts';
 import type { Core } from '#node/raft/core.ts';
-import { ENTRY_CONFIG, ENTRY_NOOP, type Entry, entryBytes } from '#node/raft/entry.ts';
+import { ENTRY_CONFIG, ENTRY_NOOP, type Entry, entryBytes } from '#protocol/log/entry.ts';
 import type { AppendReply, HeartbeatReply } from '#node/raft/message.ts';
 import { Leadership } from './leadership.ts';
 import type { Progress } from './progress.ts';

@@ -3,7 +3,7 @@
  * checks in rules.ts, plus those that need a member's `Ready` output and snapshot files.
  */
 import { invariant } from '#base/invariant.ts';
-import { ENTRY_CONFIG, type Entry } from '#node/raft/entry.ts';
+import { ENTRY_CONFIG, type Entry } from '#protocol/log/entry.ts';
 import { majorityOf } from '#node/raft/leader/quorum.ts';
 import { decodeMembership, type Membership } from '#node/raft/membership.ts';
 import type { Message } from '#node/raft/message.ts';

@@ -4,7 +4,7 @@
  * trusts no member. A violation ends the run.
  */
 import { equalBytes } from '#base/bytes.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import type { HardState } from '#node/raft/hard-state.ts';
 import { majorityOf } from '#node/raft/leader/quorum.ts';
 import type { Message } from '#node/raft/message.ts';

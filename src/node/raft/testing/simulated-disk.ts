@@ -5,7 +5,7 @@
  */
 import { invariant } from '#base/invariant.ts';
 import type { Prng } from '#base/prng.ts';
-import { ENTRY_CONFIG, type Entry, entryBytes } from '#node/raft/entry.ts';
+import { ENTRY_CONFIG, type Entry, entryBytes } from '#protocol/log/entry.ts';
 import type { HardState } from '#node/raft/hard-state.ts';
 import type { Membership } from '#node/raft/membership.ts';
 import type { LogReader, Recovered } from '#node/raft/options.ts';

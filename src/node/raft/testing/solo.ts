@@ -1,6 +1,6 @@
 /** A test harness for a single Raft member. The test plays the peers by constructing their messages. */
 import { Prng } from '#base/prng.ts';
-import type { Entry } from '#node/raft/entry.ts';
+import type { Entry } from '#protocol/log/entry.ts';
 import type { Membership } from '#node/raft/membership.ts';
 import type { Message } from '#node/raft/message.ts';
 import { NO_HEARTBEAT_THREAD, type RaftOptions } from '#node/raft/options.ts';

@@ -1,5 +1,5 @@
 /** Implements FT.PROFILE, which adds the duration and the row counts to the reply of another plan. */
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import { usesMaps } from '#node/search/results/replies.ts';
 import type { Plan } from './plan.ts';
 

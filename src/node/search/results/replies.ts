@@ -1,5 +1,5 @@
 /** Writes results as a flat array, or as the map that Redis uses in RESP3. */
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import { type Cell, writeCell } from './values.ts';
 
 export type Dialect = 'redis' | 'valkey';

@@ -1,5 +1,5 @@
 /** Compares, measures and writes the values in results. */
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import { formatNumber, parseNumber } from '#node/search/text/numbers.ts';
 
 /** Null is a missing value. Strings hold one byte per character. */

@@ -7,7 +7,7 @@ import { createDocument } from '#node/json/document/splitter.ts';
 import { Budget, MAX_DOCUMENT_BYTES } from '#node/json/limits.ts';
 import { Driver } from '#node/keyspace/testing/driver.ts';
 import { jsonType } from '#node/keyspace/types/json/declaration.ts';
-import { ReplyWriter } from '#node/resp/reply.ts';
+import { ReplyWriter } from '#protocol/resp/reply.ts';
 import { Indexes } from '#node/search/index/indexes.ts';
 import type { SearchIndex } from '#node/search/index/search-index.ts';
 import { parseRequest } from '#node/search/request.ts';

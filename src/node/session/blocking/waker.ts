@@ -12,8 +12,8 @@ import type { BlockedCommand, KeyChanges } from '#node/commands/blocked-command.
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import type { KeyType } from '#node/keyspace/keyspace.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { errorCode, slotOf } from '#node/session/checks.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from '#node/session/connection/pending-replies.ts';
 import type { ExecutionUnit } from '#node/session/execution-unit.ts';

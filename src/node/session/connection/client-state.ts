@@ -3,9 +3,9 @@
  * and change this state through `SessionPort`.
  */
 import { latin1 } from '#base/bytes.ts';
-import type { AclDenial, AclLogContext } from '#node/acl/log.ts';
-import { resemblesToken } from '#node/acl/login.ts';
-import type { User } from '#node/acl/users.ts';
+import type { AclDenial, AclLogContext } from '#protocol/acl/log.ts';
+import { resemblesToken } from '#protocol/acl/login.ts';
+import type { User } from '#protocol/acl/users.ts';
 import type { BlockedCommand } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { TrackingMode } from '#node/commands/connection/tracking-mode.ts';
@@ -13,7 +13,7 @@ import type { CommandLimits } from '#node/commands/memory-limits.ts';
 import type { ReplyMode } from '#node/commands/session-port.ts';
 import { lostChannelOf } from '#node/pubsub/message.ts';
 import { Subscribed, type SubscriptionKind } from '#node/pubsub/subscriptions.ts';
-import { Arguments } from '#node/resp/arguments.ts';
+import { Arguments } from '#protocol/resp/arguments.ts';
 import type { ShardState } from '#node/session/host.ts';
 import type { Tracking } from '#node/session/push/client-tracking.ts';
 import { mayKeepListening } from '#node/session/push/listening-permissions.ts';

@@ -2,7 +2,7 @@
  * Controls a connection's input. It buffers requests while no command may run, and pauses the socket so that this
  * buffer stays bounded (rule W9 in docs/internals/write-path.md).
  */
-import { DEFAULT_DECODER_LIMITS, RequestDecoder } from '#node/resp/decoder.ts';
+import { DEFAULT_DECODER_LIMITS, RequestDecoder } from '#protocol/resp/decoder.ts';
 import type { SessionLimits } from '#node/session/host.ts';
 import type { ClientConnection } from './connection.ts';
 

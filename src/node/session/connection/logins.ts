@@ -6,9 +6,9 @@
  * not used, because the log's syncs would wait behind the verifications.
  */
 import type { Clock } from '#base/clock.ts';
-import type { AuditEvent, AuditPort, LoginResult, TokenPort } from '#node/acl/login.ts';
-import type { User, UserTable } from '#node/acl/users.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
+import type { AuditEvent, AuditPort, LoginResult, TokenPort } from '#protocol/acl/login.ts';
+import type { User, UserTable } from '#protocol/acl/users.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
 
 const BUDGET_MS = 0.25;
 const MAX_CONNECTION_MS = 12 * 3_600_000;

@@ -13,7 +13,7 @@
  * - One connection at a time writes to the shared buffer, and it calls {@link Output.begin} first.
  */
 import type { ReplyMode } from '#node/commands/session-port.ts';
-import { ReplyWriter } from '#node/resp/reply.ts';
+import { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { PushQueue } from '#node/session/push/push-queue.ts';
 import type { ClientConnection } from './connection.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE, PendingReplies } from './pending-replies.ts';

@@ -12,8 +12,8 @@
  *   {@link ClientTracking.invalidateAll} then invalidates every client's whole cache.
  */
 import { fromLatin1, latin1, scratchLatin1 } from '#base/bytes.ts';
-import { KEY_READ } from '#node/acl/selector.ts';
-import type { User } from '#node/acl/users.ts';
+import { KEY_READ } from '#protocol/acl/selector.ts';
+import type { User } from '#protocol/acl/users.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { TrackingMode, TrackingState } from '#node/commands/connection/tracking-mode.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
@@ -21,8 +21,8 @@ import { HEAP_BYTES_PER_KEY } from '#node/commands/memory-limits.ts';
 import { clientNameOf } from '#node/keyspace/databases.ts';
 import type { ChangeListener } from '#node/keyspace/watches.ts';
 import type { Subscribed } from '#node/pubsub/subscriptions.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ReplyWriter } from '#node/resp/reply.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ReplyWriter } from '#protocol/resp/reply.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from '#node/session/connection/pending-replies.ts';
 import type { ShardState } from '#node/session/host.ts';
 import type { Transaction } from '#node/session/transaction.ts';

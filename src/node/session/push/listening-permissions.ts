@@ -3,7 +3,7 @@
  * tracking. They are checked again whenever users change, and a connection that has lost them is closed.
  */
 import { fromLatin1 } from '#base/bytes.ts';
-import type { User } from '#node/acl/users.ts';
+import type { User } from '#protocol/acl/users.ts';
 import type { CommandIndex } from '#node/commands/command-index.ts';
 import type { Subscribed } from '#node/pubsub/subscriptions.ts';
 

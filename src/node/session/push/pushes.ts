@@ -12,7 +12,7 @@
  * - {@link Pushes.discard} drops all unsent pushes at a step-down, because their writes may never be committed.
  */
 import type { Clock } from '#base/clock.ts';
-import { ReplyWriter } from '#node/resp/reply.ts';
+import { ReplyWriter } from '#protocol/resp/reply.ts';
 import { type ClientMemory, UNCOUNTED_BYTES } from '#node/session/connection/client-memory.ts';
 import type { MemoryShare } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection } from '#node/session/connection/connection.ts';

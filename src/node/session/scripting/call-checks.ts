@@ -1,8 +1,8 @@
 /** Implements the checks on a script's commands that need no state of the script. */
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { EngineIdentity } from '#node/commands/server/version.ts';
-import type { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
+import type { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import type { SessionLimits } from '#node/session/host.ts';
 
 /** Whether the cluster has engine version 7.3, in which scripts have the features of later releases. */

@@ -23,7 +23,7 @@ import {
   NO_LIBRARIES,
 } from '#node/keyspace/libraries.ts';
 import type { LuaEngine } from '#node/lua/engine.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import type { ShardState } from '#node/session/host.ts';
 import type { Runner } from '#node/session/runner.ts';
 import type { ScriptCall, ScriptMemory } from './script-runner.ts';

@@ -7,8 +7,8 @@ import type { KillOutcome, ScriptsPort } from '#node/commands/scripting/scripts-
 import type { CommandContext } from '#node/commands/spec.ts';
 import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
 import type { LuaEngine } from '#node/lua/engine.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import type { ReplyWriter } from '#node/resp/reply.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { ShardState } from '#node/session/host.ts';
 import type { Runner } from '#node/session/runner.ts';
 import { RecentScripts } from './recent-scripts.ts';

@@ -17,9 +17,9 @@ import type { CommandEntry } from '#node/commands/command-index.ts';
 import { checkPermissions, type DeniedAt } from '#node/commands/permissions.ts';
 import type { KillOutcome, RunningScript } from '#node/commands/scripting/scripts-port.ts';
 import { LuaEngine, type LuaHost, type LuaOutcome, SCRIPT_FLAGS } from '#node/lua/engine.ts';
-import { Arguments } from '#node/resp/arguments.ts';
-import { ERRORS, MEMORY_ERRORS } from '#node/resp/errors.ts';
-import { ReplyWriter } from '#node/resp/reply.ts';
+import { Arguments } from '#protocol/resp/arguments.ts';
+import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { ReplyWriter } from '#protocol/resp/reply.ts';
 import {
   CROSS_SLOT,
   errorCode,

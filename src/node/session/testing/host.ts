@@ -5,10 +5,10 @@
 import { latin1, utf8 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { slotOfKey } from '#base/slot.ts';
-import { isAccessError } from '#node/acl/access-string.ts';
-import { AclLog } from '#node/acl/log.ts';
-import { sha256 } from '#node/acl/sha256.ts';
-import { type UserDefinition, UserTable } from '#node/acl/users.ts';
+import { isAccessError } from '#protocol/acl/access-string.ts';
+import { AclLog } from '#protocol/acl/log.ts';
+import { sha256 } from '#protocol/acl/sha256.ts';
+import { type UserDefinition, UserTable } from '#protocol/acl/users.ts';
 import { type CommandEntry, CommandIndex } from '#node/commands/command-index.ts';
 import type { ClientFilter, ClusterShard, NodePort, TestPort } from '#node/commands/node-port.ts';
 import { renderInfo } from '#node/commands/server/info.ts';
@@ -19,9 +19,9 @@ import { type EngineIdentity, engineOf } from '#node/commands/server/version.ts'
 import { COMMANDS } from '#node/commands/table.ts';
 import { infoData } from '#node/commands/testing/info-data.ts';
 import { Keyspace } from '#node/keyspace/keyspace.ts';
-import { FORMAT_LEVEL } from '#node/raft/entry.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import { ReplyWriter } from '#node/resp/reply.ts';
+import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { ReplyWriter } from '#protocol/resp/reply.ts';
 import { matchesFilter } from '#node/session/connection/client-info.ts';
 import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection } from '#node/session/connection/connection.ts';

@@ -9,7 +9,7 @@
  * Sessions whose next command CLIENT PAUSE holds also count as blocked, as in Redis.
  */
 import type { BlockedCommand, DurabilityTarget } from '#node/commands/blocked-command.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { slotOf } from '#node/session/checks.ts';
 import type { Refusal, Scheduler, ShardState } from '#node/session/host.ts';
 import type { Runner } from '#node/session/runner.ts';

@@ -7,7 +7,7 @@
  * closes the connection when it steps down.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import {
   connectionBytes,
   type MemoryShare,

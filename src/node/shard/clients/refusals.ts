@@ -1,5 +1,5 @@
 /** The errors for commands that this member cannot serve in its current role. */
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import type { Refusal } from '#node/session/host.ts';
 
 export const CLUSTER_DOWN: Refusal = { kind: 'error', line: ERRORS.clusterDownNoPrimary };

@@ -4,7 +4,7 @@
  */
 import type { ServerSettings } from '#node/commands/server/settings.ts';
 import type { SlowCommands } from '#node/commands/server/slow-commands.ts';
-import type { MemoryBudget } from '#node/config/budget.ts';
+import type { MemoryBudget } from '#protocol/config/budget.ts';
 import type { Router, Scheduler, ShardState, UnitBoundaries } from '#node/session/host.ts';
 import type { ClientTracking } from '#node/session/push/client-tracking.ts';
 import type { Publisher } from '#node/session/push/publisher.ts';

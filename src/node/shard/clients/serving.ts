@@ -11,18 +11,18 @@
  * Rule numbers such as W7 refer to docs/internals/write-path.md.
  */
 import type { Clock } from '#base/clock.ts';
-import { AclLog } from '#node/acl/log.ts';
-import type { UserTable } from '#node/acl/users.ts';
+import { AclLog } from '#protocol/acl/log.ts';
+import type { UserTable } from '#protocol/acl/users.ts';
 import type { BlockedCommand } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { NodePort } from '#node/commands/node-port.ts';
 import type { ServerSettings } from '#node/commands/server/settings.ts';
 import { SlowCommands } from '#node/commands/server/slow-commands.ts';
-import type { MemoryBudget } from '#node/config/budget.ts';
+import type { MemoryBudget } from '#protocol/config/budget.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
 import type { Migrations } from '#node/migration/migrations.ts';
-import { ERRORS } from '#node/resp/errors.ts';
-import { ReplyWriter } from '#node/resp/reply.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { ReplyWriter } from '#protocol/resp/reply.ts';
 import { SearchService } from '#node/search/distributed/service.ts';
 import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import { Logins } from '#node/session/connection/logins.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { UserDefinition } from '#node/acl/users.ts';
+import type { UserDefinition } from '#protocol/acl/users.ts';
 import { CommandIndex } from '#node/commands/command-index.ts';
 import { COMMANDS } from '#node/commands/table.ts';
 import { usersOf } from './users.ts';

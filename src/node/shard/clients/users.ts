@@ -3,8 +3,8 @@
  * entirely, so that permissions are never widened. The other users are kept.
  */
 import { invariant } from '#base/invariant.ts';
-import type { CommandCatalog } from '#node/acl/catalog.ts';
-import { type UserDefinition, UserTable } from '#node/acl/users.ts';
+import type { CommandCatalog } from '#protocol/acl/catalog.ts';
+import { type UserDefinition, UserTable } from '#protocol/acl/users.ts';
 
 export interface UsersOfSettings {
   readonly table: UserTable;

@@ -1,6 +1,6 @@
 /** Normalizes hash field commands. Redis 8 accepts and propagates options after the list of fields. */
 import type { CommandEntry } from '#node/commands/command-index.ts';
-import { Arguments } from '#node/resp/arguments.ts';
+import { Arguments } from '#protocol/resp/arguments.ts';
 
 /** Returns the arguments with all options before `FIELDS`, as the command table expects them. */
 export function withOptionsFirst({ name }: CommandEntry, args: Arguments): Arguments {

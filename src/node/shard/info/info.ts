@@ -1,5 +1,5 @@
 /** Collects the data for INFO from the member and its process. */
-import { endpointOf } from '#node/cluster/descriptor.ts';
+import { endpointOf } from '#protocol/slots/descriptor.ts';
 import type { InfoData, InfoReplica } from '#node/commands/server/info-data.ts';
 import type { ServerSettings } from '#node/commands/server/settings.ts';
 import { memoryOfSession } from '#node/session/connection/client-info.ts';

@@ -1,9 +1,9 @@
 /** Implements `NodePort`, through which commands such as INFO, CLUSTER, CLIENT and ACL access the node. */
 import { SLOT_COUNT } from '#base/slot.ts';
-import type { AclLog } from '#node/acl/log.ts';
-import type { UserTable } from '#node/acl/users.ts';
-import { CLIENT_LISTENER, endpointOf, nodeIdOf } from '#node/cluster/descriptor.ts';
-import type { MemberDescriptor, ShardDescriptor } from '#node/cluster/descriptor.ts';
+import type { AclLog } from '#protocol/acl/log.ts';
+import type { UserTable } from '#protocol/acl/users.ts';
+import { CLIENT_LISTENER, endpointOf, nodeIdOf } from '#protocol/slots/descriptor.ts';
+import type { MemberDescriptor, ShardDescriptor } from '#protocol/slots/descriptor.ts';
 import type { CommandIndex } from '#node/commands/command-index.ts';
 import type {
   ClientFilter,
@@ -18,7 +18,7 @@ import type { ServerSettings } from '#node/commands/server/settings.ts';
 import type { SlowCommands } from '#node/commands/server/slow-commands.ts';
 import type { EngineIdentity } from '#node/commands/server/version.ts';
 import type { SessionPort } from '#node/commands/session-port.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import type { SearchService } from '#node/search/distributed/service.ts';
 import { matchesFilter } from '#node/session/connection/client-info.ts';
 import type { Publisher } from '#node/session/push/publisher.ts';

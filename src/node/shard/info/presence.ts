@@ -2,7 +2,7 @@
  * Decides which members INFO, ROLE, WAIT and CLUSTER count. Clients such as Redisson read the number of replicas and
  * then wait for that many acknowledgments, so a replica that cannot acknowledge a write must not be counted.
  */
-import type { MemberDescriptor } from '#node/cluster/descriptor.ts';
+import type { MemberDescriptor } from '#protocol/slots/descriptor.ts';
 import { type LinksDown, OFFLINE_TIMEOUTS } from '#node/cluster/links-down.ts';
 import type { FollowerProgress } from '#node/raft/raft.ts';
 import type { MemberOptions } from '#node/shard/options.ts';

@@ -21,7 +21,7 @@ import {
   type Settings,
 } from '#node/feed/payload.ts';
 import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { ENTRY_CONFIG, type Entry, entryBytes } from '#node/raft/entry.ts';
+import { ENTRY_CONFIG, type Entry, entryBytes } from '#protocol/log/entry.ts';
 import { decodeMembership, type Membership } from '#node/raft/membership.ts';
 import type { Disk } from '#node/shard/ports.ts';
 import type { Restore } from '#node/shard/snapshots/restore.ts';

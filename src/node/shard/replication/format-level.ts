@@ -3,7 +3,7 @@
  * records the shard's slots, which until then come from the bootstrap record. The other announces the format level that
  * later entries may use.
  */
-import { FORMAT_LEVEL, levelOf } from '#node/raft/entry.ts';
+import { FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { FormatNegotiation } from './format-negotiation.ts';
 import { encodeOwnership, KIND_OWNERSHIP, LEVEL_KINDS } from '#node/feed/payload.ts';

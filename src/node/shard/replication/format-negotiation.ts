@@ -1,14 +1,14 @@
 /**
- * Tracks the highest log format level (`#node/raft/entry.ts`) that each member can read, as the member declared when it
- * connected. During an upgrade, a shard has members of two versions. An older member would skip an entry that it does
- * not know, and its data would diverge.
+ * Tracks the highest log format level (`#protocol/log/entry.ts`) that each member can read, as the member declared when
+ * it connected. During an upgrade, a shard has members of two versions. An older member would skip an entry that it
+ * does not know, and its data would diverge.
  *
  * Invariants:
  * - No entry of a level is proposed before every member has declared that it reads that level.
  * - A member is never sent entries or snapshots that it cannot read. A member that is downgraded below the level in use
  *   therefore stops replicating.
  */
-import { FORMAT_LEVEL, levelOf } from '#node/raft/entry.ts';
+import { FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
 import type { Message } from '#node/raft/message.ts';
 import type { Raft } from '#node/raft/raft.ts';
 

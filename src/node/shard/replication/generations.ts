@@ -13,7 +13,7 @@
  *   may have missed slot migrations. No client is served before that entry is applied.
  */
 import { firstTermOf, generationAfter, generationOf, LAST_GENERATION } from '#base/generation.ts';
-import { encodeMigrationEntry } from '#node/migration/entries.ts';
+import { encodeMigrationEntry } from '#protocol/slots/entries.ts';
 import type { Message } from '#node/raft/message.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import type { MemberOptions, MemberPorts } from '#node/shard/options.ts';

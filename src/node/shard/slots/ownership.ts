@@ -6,7 +6,7 @@
  * owns the slots in its bootstrap record.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import type { SlotRange } from '#node/cluster/descriptor.ts';
+import type { SlotRange } from '#protocol/slots/descriptor.ts';
 
 /** The epoch of slots that a shard was formed with. */
 const FIRST_EPOCH = 1;

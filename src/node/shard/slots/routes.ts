@@ -3,10 +3,10 @@
  * this shard's primary. A member can advertise one address for each listener, so a redirect names the target's address
  * for the same listener through which the client connected here.
  */
-import { endpointOf } from '#node/cluster/descriptor.ts';
-import type { ShardDescriptor } from '#node/cluster/descriptor.ts';
+import { endpointOf } from '#protocol/slots/descriptor.ts';
+import type { ShardDescriptor } from '#protocol/slots/descriptor.ts';
 import type { SlotMap } from '#node/cluster/slot-map.ts';
-import { ERRORS } from '#node/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import type { Refusal } from '#node/session/host.ts';
 
 export interface RoutesOptions {

@@ -3,7 +3,7 @@
  * decides the result, because an injected sidecar can keep the pod and the Job running or make them fail. Pure.
  */
 import { ANNOTATIONS, CONTAINERS } from '#api/names.ts';
-import type { Report } from '#backup/catalog/task.ts';
+import type { Report } from '#protocol/backup/task.ts';
 import { fieldAt, isRecord, itemNamed, listAt, numberAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 

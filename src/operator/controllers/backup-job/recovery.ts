@@ -8,7 +8,7 @@ import type { BackupLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import type { RecoveryPoint } from '#api/point-in-time.ts';
-import type { ArchiveSource, RecoveryTarget, ReplayTask } from '#backup/catalog/archive-tasks.ts';
+import type { ArchiveSource, RecoveryTarget, ReplayTask } from '#protocol/backup/archive-tasks.ts';
 import { replayMemoryBytes } from '#operator/resources/backup-job.ts';
 import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
 import { accessTo } from '#operator/resources/backup-location.ts';

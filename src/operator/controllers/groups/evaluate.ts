@@ -5,8 +5,12 @@ import type { Parsed } from '#api/schema/parse.ts';
 import { zoneOfSubnet } from '#api/subnet-group.ts';
 import type { SubnetGroupStatus, SubnetTable } from '#api/subnet-group.ts';
 import { truncatedList } from '#api/truncated-list.ts';
-import { optionName } from '#node/config/arguments.ts';
-import { checkParameters, effectiveParameters, PARAMETER_KEYS } from '#node/config/parameters.ts';
+import { optionName } from '#protocol/config/arguments.ts';
+import {
+  checkParameters,
+  effectiveParameters,
+  PARAMETER_KEYS,
+} from '#protocol/config/parameters.ts';
 import type { Parameters } from '#operator/topology/settings.ts';
 
 export const PARAMETER_NAMES: ReadonlySet<string> = new Set(PARAMETER_KEYS.map(optionName));

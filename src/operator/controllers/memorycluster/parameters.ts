@@ -3,7 +3,7 @@
  * value keeps its applied value. So does a parameter that is removed while a new unknown name appears, because that
  * name is probably a misspelling. Pure.
  */
-import { checkParameters, effectiveParameters } from '#node/config/parameters.ts';
+import { checkParameters, effectiveParameters } from '#protocol/config/parameters.ts';
 import { PARAMETER_NAMES } from '#operator/controllers/groups/evaluate.ts';
 import { LOG_RETENTION_PARAMETER } from '#operator/topology/archiving.ts';
 import type { Observed } from './observed.ts';

@@ -4,7 +4,7 @@ import type { Snapshot } from '#api/kinds.ts';
 import type { RecoveryPoint } from '#api/point-in-time.ts';
 import { roundBytes } from '#api/schema/quantity.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
-import { type Manifest, totalsOf } from '#backup/catalog/manifest.ts';
+import { type Manifest, totalsOf } from '#protocol/backup/manifest.ts';
 import { toleratingLag } from '#operator/controllers/backup-job/recovery.ts';
 import { recoveryPointOf } from '#operator/topology/archive-status.ts';
 import { recoveryTarget } from '#operator/topology/archiving.ts';

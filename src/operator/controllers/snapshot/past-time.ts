@@ -2,7 +2,7 @@
 import { hasLocation } from '#api/backups.ts';
 import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { Parsed } from '#api/schema/parse.ts';
-import type { RecoveryTarget } from '#backup/catalog/archive-tasks.ts';
+import type { RecoveryTarget } from '#protocol/backup/archive-tasks.ts';
 import {
   requiredEndOf,
   planJob,

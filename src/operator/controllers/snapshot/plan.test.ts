@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { parseManifest } from '#api/schema/parse.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
-import type { Manifest } from '#backup/catalog/manifest.ts';
+import type { Manifest } from '#protocol/backup/manifest.ts';
 import type { BackupJobState } from '#operator/controllers/backup-job/job-state.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import { serving } from '#operator/controllers/memorycluster/testing/observations.ts';

@@ -7,7 +7,7 @@ import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { BackupTaskKind } from '#api/names.ts';
 import { hasTarget } from '#api/point-in-time.ts';
 import type { Parsed } from '#api/schema/parse.ts';
-import type { BackupTask, CopyTask } from '#backup/catalog/task.ts';
+import type { BackupTask, CopyTask } from '#protocol/backup/task.ts';
 import { parseSlotRange } from '#base/slot.ts';
 import { sourceOf } from '#operator/controllers/memorycluster/backups/observe-snapshots.ts';
 import { clusterAccess, podSettings } from '#operator/resources/backup-job.ts';

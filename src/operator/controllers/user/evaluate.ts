@@ -9,8 +9,8 @@ import type { User } from '#api/kinds.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import { tokenSubjects } from '#api/user.ts';
-import { describeAccess, isAccessError, parseAccessString } from '#node/acl/access-string.ts';
-import { REDIS_CATALOG } from '#node/acl/redis-commands.ts';
+import { describeAccess, isAccessError, parseAccessString } from '#protocol/acl/access-string.ts';
+import { REDIS_CATALOG } from '#protocol/acl/redis-commands.ts';
 
 /** The result of reading one password reference. */
 export type Password =

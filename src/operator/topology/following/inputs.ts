@@ -3,9 +3,9 @@ import type { FollowingState } from '#admin-client/wire.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import type { SplitCheck } from '#backup/catalog/archiver.ts';
+import type { SplitCheck } from '#protocol/backup/archiver.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
-import type { CutoverCheck, ReplicatorStatus } from '#replicator/protocol/status.ts';
+import type { CutoverCheck, ReplicatorStatus } from '#protocol/replicator/status.ts';
 
 export interface ObservedFollowing {
   /** null if the cluster's replicator does not respond. */

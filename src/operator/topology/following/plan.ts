@@ -5,7 +5,7 @@
  */
 import type { FollowStatus } from '#api/follow/status.ts';
 import type { ShardView } from '#operator/topology/shard.ts';
-import type { ReplicatorConfig, Stage } from '#replicator/protocol/config.ts';
+import type { ReplicatorConfig, Stage } from '#protocol/replicator/config.ts';
 import { blockerOf } from './blockers.ts';
 import { type FollowCondition, followCondition } from './condition.ts';
 import { formedShards, hasAllStates, isUnpromoted, replicatorOf, statesOf } from './inputs.ts';

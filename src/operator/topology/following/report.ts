@@ -3,7 +3,7 @@ import type { FollowingState } from '#admin-client/wire.ts';
 import { describeSource } from '#api/follow/spec.ts';
 import { FOLLOW_LIMITS } from '#api/follow/status.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
-import type { Problem, ReplicatorStatus, StreamStatus } from '#replicator/protocol/status.ts';
+import type { Problem, ReplicatorStatus, StreamStatus } from '#protocol/replicator/status.ts';
 import { hasAllStates, replicatorOf, statesOf } from './inputs.ts';
 import type { FollowInputs } from './inputs.ts';
 import { isSeeding } from './seeding.ts';

@@ -5,7 +5,7 @@
 import { FENCE, FORCE, NO_FENCE, REQUEST_TIMEOUT_MS } from '#api/follow/status.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
-import type { CutoverCheck } from '#replicator/protocol/status.ts';
+import type { CutoverCheck } from '#protocol/replicator/status.ts';
 import { blockerOf, whyNotDemotable } from './blockers.ts';
 import { isUnpromoted, replicatorOf, statesOf } from './inputs.ts';
 import type { FollowCommand, FollowInputs } from './inputs.ts';

@@ -3,7 +3,7 @@ import type { FollowStatus } from '#api/follow/status.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { commonInitialSnapshot } from '#operator/topology/formation.ts';
 import type { SeenMember } from '#operator/topology/shard.ts';
-import type { ReplicatorStatus } from '#replicator/protocol/status.ts';
+import type { ReplicatorStatus } from '#protocol/replicator/status.ts';
 
 interface UnformedShard {
   readonly name: string;

@@ -2,8 +2,8 @@
 import type { FollowingState } from '#admin-client/wire.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
-import { switchoverToken } from '#backup/catalog/names.ts';
-import type { SwitchoverState } from '#replicator/protocol/switchover.ts';
+import { switchoverToken } from '#protocol/backup/names.ts';
+import type { SwitchoverState } from '#protocol/replicator/switchover.ts';
 import type { FollowInputs } from './inputs.ts';
 import { clipped } from './report.ts';
 

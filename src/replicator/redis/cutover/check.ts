@@ -1,8 +1,8 @@
 /** Checks that clients have stopped writing to the source, and that the target has committed all their writes. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { ReplyError } from '#copy/errors.ts';
-import type { RedisSourceConfig } from '#replicator/protocol/config.ts';
-import type { CutoverResult, Problem } from '#replicator/protocol/status.ts';
+import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
+import type { CutoverResult, Problem } from '#protocol/replicator/status.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';
 import type { Target } from '#replicator/target/target.ts';
 import type { DefinitionSync } from '#replicator/redis/definitions/sync.ts';

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { slotOfKey } from '#base/slot.ts';
 import { orNull } from '#copy/errors.ts';
-import type { RedisSourceConfig } from '#replicator/protocol/config.ts';
+import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Slots } from '#replicator/redis/discovery.ts';
 import { withConnection } from '#replicator/redis/endpoint.ts';
 import { Info } from '#replicator/redis/info.ts';

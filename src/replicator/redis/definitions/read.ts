@@ -2,8 +2,8 @@
 import { printable } from '#base/printable.ts';
 import { hasCode } from '#copy/errors.ts';
 import type { StoredIndex } from '#node/search/catalog/catalog.ts';
-import type { RedisSourceConfig } from '#replicator/protocol/config.ts';
-import type { Finding } from '#replicator/protocol/status.ts';
+import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
+import type { Finding } from '#protocol/replicator/status.ts';
 import { withConnection } from '#replicator/redis/endpoint.ts';
 import { Info } from '#replicator/redis/info.ts';
 import { readIndexes, selectIndexes, type SourceIndex } from './indexes.ts';

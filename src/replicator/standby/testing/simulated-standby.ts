@@ -3,7 +3,7 @@ import { deepStrictEqual } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, vi } from 'vitest';
-import type { SlotRange } from '#backup/catalog/manifest.ts';
+import type { SlotRange } from '#protocol/backup/manifest.ts';
 import type { RecordedCluster } from '#backup/replay/testing/recorded-cluster.ts';
 import { isSameChain } from '#backup/timeline/chain.ts';
 import { ByteWriter } from '#base/bytes.ts';

@@ -2,7 +2,7 @@
 import type { MemoryCluster } from '#api/kinds.ts';
 import { METRICS_PORT } from '#api/names.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
-import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
+import type { ArchiverStatus } from '#protocol/backup/archiver.ts';
 import { listAt } from '#kube/object.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { CompanionObserver } from '#operator/controllers/memorycluster/companions/observer.ts';

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { MemberStatus } from '#admin-client/wire.ts';
 import { ANNOTATIONS, FINALIZERS } from '#api/names.ts';
-import type { ShardArchiveStatus } from '#backup/catalog/archiver.ts';
+import type { ShardArchiveStatus } from '#protocol/backup/archiver.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';

@@ -3,7 +3,7 @@ import { archiveLocation } from '#api/follow/spec.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { METRICS_PORT } from '#api/names.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
-import { clusterIdIn } from '#backup/catalog/names.ts';
+import { clusterIdIn } from '#protocol/backup/names.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import {

@@ -1,6 +1,6 @@
 /** Requests an archiver's status. */
 import { GAP_REASONS } from '#api/point-in-time.ts';
-import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
+import type { ArchiverStatus } from '#protocol/backup/archiver.ts';
 import {
   isTime,
   oneOf,

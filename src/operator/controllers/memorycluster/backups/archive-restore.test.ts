@@ -1,8 +1,8 @@
 /** Tests the restore of a past time with a model of its backup job, including an operator that crashes at any step. */
 import { expect, test } from 'vitest';
 import type { MemoryCluster } from '#api/kinds.ts';
-import type { Manifest } from '#backup/catalog/manifest.ts';
-import type { Task } from '#backup/catalog/task.ts';
+import type { Manifest } from '#protocol/backup/manifest.ts';
+import type { Task } from '#protocol/backup/task.ts';
 import { fieldAt } from '#kube/object.ts';
 import { NO_BACKUP_JOB } from '#operator/controllers/backup-job/backup-jobs.ts';
 import type { BackupJobState, Result } from '#operator/controllers/backup-job/job-state.ts';

@@ -18,7 +18,7 @@ import {
   summarizeActions,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
 import { cutoverStep } from '#operator/topology/following/requests.ts';
-import type { ReplicatorStatus } from '#replicator/protocol/status.ts';
+import type { ReplicatorStatus } from '#protocol/replicator/status.ts';
 
 const READY = { result: 'ready', token: 'switchover', request: '1' } as const;
 const PROBLEM = { code: 'Code', message: 'the cause' };

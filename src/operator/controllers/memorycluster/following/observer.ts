@@ -19,7 +19,7 @@ import type { ObservedFollowing } from '#operator/topology/following/inputs.ts';
 import { type CutoverStep, cutoverStep } from '#operator/topology/following/requests.ts';
 import { parseMemberName } from '#operator/topology/members.ts';
 import { primaryOf } from '#operator/topology/shard.ts';
-import type { CutoverCheck, ReplicatorStatus } from '#replicator/protocol/status.ts';
+import type { CutoverCheck, ReplicatorStatus } from '#protocol/replicator/status.ts';
 import { requestCutover, requestReplicatorStatus } from './requests.ts';
 
 export type FollowedCluster = Pick<

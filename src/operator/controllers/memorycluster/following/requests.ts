@@ -10,8 +10,8 @@ import {
   text,
 } from '#operator/controllers/memorycluster/companions/request.ts';
 import type { CutoverStep } from '#operator/topology/following/requests.ts';
-import { FENCE_TOKEN_PREFIX } from '#replicator/protocol/config.ts';
-import type { CutoverCheck, ReplicatorStatus } from '#replicator/protocol/status.ts';
+import { FENCE_TOKEN_PREFIX } from '#protocol/replicator/config.ts';
+import type { CutoverCheck, ReplicatorStatus } from '#protocol/replicator/status.ts';
 
 const isCount: Check = (value) => typeof value === 'number' && value >= 0;
 const ORIGIN = { clusterId: text(), epoch: isCount };

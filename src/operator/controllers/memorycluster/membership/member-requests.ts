@@ -4,7 +4,7 @@
 import type { PeerHint, Settings } from '#admin-client/wire.ts';
 import { memberHost, PEER_PORT, tokenAudience } from '#api/names.ts';
 import type { Json } from '#api/object.ts';
-import { effectiveParameters } from '#node/config/parameters.ts';
+import { effectiveParameters } from '#protocol/config/parameters.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { identityConfigMap } from '#operator/resources/secrets.ts';

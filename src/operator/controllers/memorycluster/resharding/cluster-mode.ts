@@ -6,7 +6,7 @@
 import { CONTAINERS, LABELS } from '#api/names.ts';
 import { itemNamed, listAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { optionName } from '#node/config/arguments.ts';
+import { optionName } from '#protocol/config/arguments.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { followingPause } from '#operator/topology/following/inputs.ts';
 

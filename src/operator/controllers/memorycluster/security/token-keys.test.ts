@@ -11,7 +11,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { Settings } from '#admin-client/wire.ts';
 import { KubeClient } from '#kube/client.ts';
 import { fail, FakeApiServer } from '#kube/testing/fake-api-server.ts';
-import { TestIssuer } from '#node/auth/testing/issuer.ts';
+import { TestIssuer } from '#protocol/auth/testing/issuer.ts';
 import type { Observed, ObservedTokenKeys } from '#operator/controllers/memorycluster/observed.ts';
 import { createCa, issue } from '#operator/pki/certificate.ts';
 import { TEST_AUDIENCE, TokenKeyReader, type TokenOptions } from './token-keys.ts';

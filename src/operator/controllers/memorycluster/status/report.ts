@@ -7,7 +7,7 @@ import type { CLUSTER_CONDITIONS } from '#api/conditions/conditions.ts';
 import { inactiveFields } from '#api/inactive.ts';
 import type { MemberStatus, MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
 import { clientHost, connectionSecretName } from '#api/names.ts';
-import { inactiveParameters } from '#node/config/parameters.ts';
+import { inactiveParameters } from '#protocol/config/parameters.ts';
 import { isWaiting } from '#operator/controllers/memorycluster/archive/waits.ts';
 import { hasServed, reportRestore } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';

@@ -1,5 +1,5 @@
 /** Builds the observed state of a cluster that archives its log, for tests. */
-import type { ArchiverStatus } from '#backup/catalog/archiver.ts';
+import type { ArchiverStatus } from '#protocol/backup/archiver.ts';
 import type { Observed, ObservedArchiver } from '#operator/controllers/memorycluster/observed.ts';
 import { CLUSTER_ID, created, NOW, serving } from './observations.ts';
 

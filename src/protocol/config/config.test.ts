@@ -163,7 +163,7 @@ test('parameters override options, and unknown or invalid parameters are ignored
   expect(options).toEqual({ ...DEFAULTS, idleTimeoutSeconds: 300 });
 });
 
-test('docs/reference/options.md matches the option table (node src/node/config/generate.ts)', () => {
+test('docs/reference/options.md matches the option table (node src/protocol/config/generate.ts)', () => {
   const path = join(import.meta.dirname, '../../../docs/reference/options.md');
   expect(readFileSync(path, 'utf8')).toBe(renderOptions());
 });

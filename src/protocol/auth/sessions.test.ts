@@ -1,6 +1,6 @@
 /** Tests token login and the audit trail on sessions with a simulated clock. */
 import { expect, test } from 'vitest';
-import type { AuditEvent, TokenPort } from '#node/acl/login.ts';
+import type { AuditEvent, TokenPort } from '#protocol/acl/login.ts';
 import { Logins } from '#node/session/connection/logins.ts';
 import { continueAs, profileOf } from '#node/session/connection/profile.ts';
 import { APP_USER, request, type TestClient, TestHost } from '#node/session/testing/host.ts';

@@ -10,7 +10,7 @@
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { invariant, unreachable } from '#base/invariant.ts';
-import type { SlotRange } from '#node/cluster/descriptor.ts';
+import type { SlotRange } from '#protocol/slots/descriptor.ts';
 import {
   decodeMigrationEntry,
   decodePiece,

@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import type { Logger } from 'pino';
-import type { LoginFailure, LoginResult, TokenPort, TokenTrust } from '#node/acl/login.ts';
+import type { LoginFailure, LoginResult, TokenPort, TokenTrust } from '#protocol/acl/login.ts';
 import { checkClaims, type Claims, importKey, signedClaims, type SigningKey } from './jwt.ts';
 import { unwrapToken } from './presigned.ts';
 

@@ -1,5 +1,5 @@
 /** Queries and updates ascending, disjoint lists of slot ranges with their epochs. */
-import type { SlotRange } from '#node/cluster/descriptor.ts';
+import type { SlotRange } from '#protocol/slots/descriptor.ts';
 
 /** Returns true if `ranges` contains all slots in [first, last]. */
 export function ownsAll(ranges: readonly SlotRange[], first: number, last: number): boolean {

@@ -13,7 +13,7 @@
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { invariant, unreachable } from '#base/invariant.ts';
-import { decodeSlots, encodeSlots, type SlotRange } from '#node/cluster/descriptor.ts';
+import { decodeSlots, encodeSlots, type SlotRange } from '#protocol/slots/descriptor.ts';
 
 /** Slots [first, last]. */
 export interface Span {

@@ -1,4 +1,4 @@
-/** Declares the ports for token verification and the audit trail. `#node/auth` implements them. */
+/** Declares the ports for token verification and the audit trail. `#protocol/auth` implements them. */
 import type { AclDenial, AclLogContext } from './log.ts';
 
 /** The public values with which tokens are verified, as stored in the SETTINGS entry. */

@@ -3,7 +3,7 @@
  * hides no other. Every event is either written or counted in a line with the field `suppressed`.
  */
 import type { Logger } from 'pino';
-import type { AuditEvent, AuditPort } from '#node/acl/login.ts';
+import type { AuditEvent, AuditPort } from '#protocol/acl/login.ts';
 
 type Kind = AuditEvent['audit'];
 

@@ -112,7 +112,7 @@ export function renderOptions(): string {
   const lines = [
     '# Member options',
     '',
-    '<!-- Written by `node src/node/config/generate.ts` from src/node/config/options.ts. -->',
+    '<!-- Written by `node src/protocol/config/generate.ts` from src/protocol/config/options.ts. -->',
     '',
     'The operator passes these options to each member as arguments (`--name value`). They are read at startup. `--help` also lists them.',
     '',

@@ -3,7 +3,7 @@
  * `<cluster>/?Action=connect&User=<user>&X-Amz-…`. Members hold no AWS secret key and ignore the SigV4 signature. The
  * JWT in `X-Amz-Security-Token` is the only proof; the other checks find misconfigured clients.
  */
-import type { LoginFailure } from '#node/acl/login.ts';
+import type { LoginFailure } from '#protocol/acl/login.ts';
 import { LEEWAY_SECONDS } from './jwt.ts';
 
 const SEPARATOR = '/?';

@@ -2,7 +2,7 @@
  * Defines the responses of the replicator's HTTP server, which also serves `/metrics` and `/healthz`. They contain no
  * values or credentials. Times are in milliseconds since the epoch.
  */
-import type { InitialSnapshotResult } from '#backup/catalog/task.ts';
+import type { InitialSnapshotResult } from '#protocol/backup/task.ts';
 
 export interface Problem {
   readonly code: string;

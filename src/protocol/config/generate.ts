@@ -1,4 +1,4 @@
-/** Writes docs/reference/options.md from the option table: `node src/node/config/generate.ts`. */
+/** Writes docs/reference/options.md from the option table: `node src/protocol/config/generate.ts`. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { renderOptions } from './arguments.ts';

@@ -3,7 +3,7 @@
  * and a key or a key URL in a token's header is never used.
  */
 import { createPublicKey, type KeyObject, verify } from 'node:crypto';
-import type { LoginFailure, TokenTrust } from '#node/acl/login.ts';
+import type { LoginFailure, TokenTrust } from '#protocol/acl/login.ts';
 
 /** The tolerated difference between the clocks of the issuer and this member. */
 export const LEEWAY_SECONDS = 60;

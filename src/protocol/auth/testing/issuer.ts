@@ -1,6 +1,6 @@
 /** Issues tokens in the form of Kubernetes' ServiceAccount tokens, for tests and benchmarks. */
 import { generateKeyPairSync, type KeyObject, randomUUID, sign } from 'node:crypto';
-import type { TokenTrust } from '#node/acl/login.ts';
+import type { TokenTrust } from '#protocol/acl/login.ts';
 
 export const SUBJECT = 'system:serviceaccount:default:app';
 

@@ -1,7 +1,7 @@
 import { createHmac, generateKeyPairSync } from 'node:crypto';
 import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import type { TokenTrust } from '#node/acl/login.ts';
+import type { TokenTrust } from '#protocol/acl/login.ts';
 import { SUBJECT, TestIssuer } from './testing/issuer.ts';
 import { TokenVerifier } from './token-verifier.ts';
 

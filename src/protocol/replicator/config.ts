@@ -2,7 +2,7 @@
  * Defines the configuration that the operator or local mode gives the replicator. The replicator reads it from a JSON
  * file, and reads it again when it changes.
  */
-import type { Access, ClusterAccess, StoreLocation } from '#backup/catalog/task.ts';
+import type { Access, ClusterAccess, StoreLocation } from '#protocol/backup/task.ts';
 
 /**
  * Requests that change the source carry a bearer token: the SHA-256 digest, in hexadecimal, of this prefix followed by

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { SlotRange } from '#node/cluster/descriptor.ts';
+import type { SlotRange } from '#protocol/slots/descriptor.ts';
 import { encodeMigrationEntry, encodePiece, type MigrationEntry } from './entries.ts';
 import { Ledger } from './ledger.ts';
 import { epochOf, ownsAll, withoutSpan, withSpan } from './spans.ts';
