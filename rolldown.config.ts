@@ -20,10 +20,10 @@ const MEMBER = 'node/main';
 const HOT_MODULES = [
   'base',
   'node/commands',
-  'node/data',
-  'node/feed',
-  'node/json',
-  'node/keyspace',
+  'storage/data',
+  'storage/feed',
+  'storage/json',
+  'storage/keyspace',
   'node/lua',
   'node/raft',
   'protocol/log',
@@ -31,7 +31,7 @@ const HOT_MODULES = [
   'node/search',
   'node/session',
   'node/shard',
-  'node/snapshot',
+  'storage/snapshot',
   'node/vectors',
 ];
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { byFunction, byModule, type CpuProfile, idlePart, moduleOf } from './cpu-profile.ts';
 import { inspectorUrl } from './inspector.ts';
 
-const SOURCE = 'file:///somewhere/src/node/keyspace/store.ts';
+const SOURCE = 'file:///somewhere/src/storage/keyspace/store.ts';
 
 const PROFILE: CpuProfile = {
   nodes: [
@@ -26,7 +26,7 @@ test('the self time of a function sums all its nodes in the tree and excludes id
 });
 
 test('modules are derived from the path', () => {
-  expect(byModule(PROFILE)[0]).toEqual({ name: '#node/keyspace', part: 0.6 });
+  expect(byModule(PROFILE)[0]).toEqual({ name: '#storage/keyspace', part: 0.6 });
   expect(moduleOf('file:///x/src/base/bytes.ts', 'f')).toBe('#base');
   expect(moduleOf('file:///x/src/node/server/node.ts', 'f')).toBe('#node/server');
   expect(moduleOf('node:net', 'f')).toBe("Node's own JavaScript");

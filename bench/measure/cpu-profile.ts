@@ -34,7 +34,7 @@ export function byFunction(profile: CpuProfile): Share[] {
   });
 }
 
-/** Self time by module (`#node/keyspace`), Node's own code, and V8's own entries. */
+/** Self time by module (`#storage/keyspace`), Node's own code, and V8's own entries. */
 export function byModule(profile: CpuProfile): Share[] {
   return shares(profile, ({ callFrame: { functionName, url } }) => moduleOf(url, functionName));
 }

@@ -1,6 +1,6 @@
 /** Runs the keyspace's maintenance and scans as a shard does, for the stall benchmark. */
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { ScanVisitor } from '#node/keyspace/transfer/scan-visitor.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import type { ScanVisitor } from '#storage/keyspace/transfer/scan-visitor.ts';
 
 const EXPIRED_PER_TURN = 200;
 const FREED_PER_TURN = 256;

@@ -3,7 +3,7 @@
  * iteration, and times each iteration: `node keyspace-process.ts KEYS SECONDS SCAN`, where SCAN (yes or no) enables
  * concurrent scans. It prints JSON. CPU times exclude other processes.
  */
-import { Keyspace } from '#node/keyspace/keyspace.ts';
+import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { beginScan, maintain, stepScan } from './keyspace-driver.ts';
 
 export interface KeyspaceStalls {

@@ -6,13 +6,13 @@
  */
 import { Agent, type RequestOptions, request } from 'node:https';
 import { createSecureContext, type PeerCertificate } from 'node:tls';
-import { decodePage, type Page } from '#node/feed/page.ts';
+import { decodePage, type Page } from '#storage/feed/page.ts';
 import type {
   DemoteRequest,
   FollowingReport,
   PromoteRequest,
   StopRequest,
-} from '#node/following/state.ts';
+} from '#storage/following/state.ts';
 import { NodeClientError } from './errors.ts';
 import type {
   BootstrapRecord,
@@ -277,7 +277,7 @@ export class NodeClient {
     return { digest, records: numberIn(reply, 'records') };
   }
 
-  /** Returns the primary's committed following state. `#node/following/refusals.ts` lists the error codes. */
+  /** Returns the primary's committed following state. `#storage/following/refusals.ts` lists the error codes. */
   async following(): Promise<FollowingReport> {
     return followingReportOf(await this.#call('GET', '/v1/following'));
   }

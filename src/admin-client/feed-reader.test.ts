@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from 'vitest';
 import { firstTermOf } from '#base/generation.ts';
-import { encodeFrames, positionOf } from '#node/feed/frames.ts';
-import type { Page } from '#node/feed/page.ts';
-import { ORIGIN, type Position } from '#node/feed/position.ts';
+import { encodeFrames, positionOf } from '#storage/feed/frames.ts';
+import type { Page } from '#storage/feed/page.ts';
+import { ORIGIN, type Position } from '#storage/feed/position.ts';
 import type { Entry } from '#protocol/log/entry.ts';
 import { NodeClientError } from './errors.ts';
 import { FeedReader } from './feed-reader.ts';

@@ -6,10 +6,10 @@
  * same term and checksum, and only if they belong to that entry's generation.
  */
 import { generationOf } from '#base/generation.ts';
-import { FeedError } from '#node/feed/errors.ts';
-import { FrameCursor } from '#node/feed/frames.ts';
-import { MAX_PAGE_BYTES, type Page, type PageHead } from '#node/feed/page.ts';
-import { type Position, samePosition } from '#node/feed/position.ts';
+import { FeedError } from '#storage/feed/errors.ts';
+import { FrameCursor } from '#storage/feed/frames.ts';
+import { MAX_PAGE_BYTES, type Page, type PageHead } from '#storage/feed/page.ts';
+import { type Position, samePosition } from '#storage/feed/position.ts';
 import { NodeClientError } from './errors.ts';
 import { type FeedMember, FeedSources } from './feed-sources.ts';
 

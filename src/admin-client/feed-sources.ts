@@ -7,7 +7,7 @@
  * - A member that does not respond delays one poll. Later polls do not wait for it while another member responds.
  */
 import { generationOf } from '#base/generation.ts';
-import type { Page, PageHead } from '#node/feed/page.ts';
+import type { Page, PageHead } from '#storage/feed/page.ts';
 import { NodeClientError } from './errors.ts';
 
 /** `NodeClient` implements this interface. Every request must have a deadline. */

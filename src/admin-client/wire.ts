@@ -4,7 +4,7 @@
  * fields are ignored.
  */
 
-export type { FollowingState } from '#node/following/state.ts';
+export type { FollowingState } from '#storage/following/state.ts';
 
 /** First and last slot, inclusive. */
 export type SlotRange = readonly [number, number];

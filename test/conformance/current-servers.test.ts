@@ -15,11 +15,11 @@ import { ByteWriter, fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { engineOf } from '#node/commands/server/version.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
-import { readFunctionPayload, writeFunctionPayload } from '#node/rdb/function-payload.ts';
-import { isPayload } from '#node/rdb/payload.ts';
-import { drawSamples } from '#node/rdb/testing/forms.ts';
-import { RECENT_SAMPLES } from '#node/rdb/testing/recent-samples.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
+import { readFunctionPayload, writeFunctionPayload } from '#storage/rdb/function-payload.ts';
+import { isPayload } from '#storage/rdb/payload.ts';
+import { drawSamples } from '#storage/rdb/testing/forms.ts';
+import { RECENT_SAMPLES } from '#storage/rdb/testing/recent-samples.ts';
+import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { normalize } from './compare.ts';
 import { type CondaServerName, hasServer, oracleProgram } from './oracles.ts';
 import {

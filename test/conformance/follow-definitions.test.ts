@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { openRdb } from '#backup/job/restore-source.ts';
 import { ByteWriter } from '#base/bytes.ts';
-import { ITEM, writeModuleType } from '#node/rdb/modules/framing.ts';
+import { ITEM, writeModuleType } from '#storage/rdb/modules/framing.ts';
 import { follow, type Follower, run, startTestSource, untilMatch } from './following.ts';
 import type { SourceNode } from './redis-sources.ts';
 

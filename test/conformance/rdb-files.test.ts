@@ -9,7 +9,7 @@ import { expect, test } from 'vitest';
 import { type RdbContent, type RdbVersion, readRdb } from '#backup/convert/rdb/rdb.ts';
 import { exportRdb } from '#backup/convert/testing/rdb-file.ts';
 import { Prng } from '#base/prng.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { ORACLES, type OracleName } from './oracles.ts';
 import { RedisConnection, startReplicated } from './redis-server.ts';
 

@@ -13,11 +13,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, test } from 'vitest';
 import { NODE_MAIN } from '#local/programs.ts';
 import type { BootstrapRecord, MemberStatus } from '#node/admin/handler.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { openIdentity } from '#node/log/identity.ts';
 import { openLog } from '#node/log/open.ts';
 import { moveSnapshots } from '#node/log/snapshot/files.ts';
-import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
+import { fileOf, HEAD } from '#storage/snapshot/testing/file.ts';
 
 const KEYS = 100;
 const SECRET = 'must not be readable on disk';

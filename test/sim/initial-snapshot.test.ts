@@ -1,7 +1,7 @@
 /** Tests a shard that starts from an initial snapshot, which every first voter holds before the log exists. */
 import { expect, test } from 'vitest';
-import { Driver } from '#node/keyspace/testing/driver.ts';
-import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { fileOf, HEAD } from '#storage/snapshot/testing/file.ts';
 import { ask } from './clients/ask.ts';
 import type { SimConnection } from './clients/client.ts';
 import type { SimMember } from './parts/member.ts';

@@ -91,7 +91,7 @@ export const MIGRATION_MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     'WATCH misses that a slot was exported and imported again',
-    'src/node/keyspace/watches.ts',
+    'src/storage/keyspace/watches.ts',
     'if (table < first || table > last) continue;\n      watched.writes++;',
     'if (table < first || table > last) continue;',
   ),

@@ -150,7 +150,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'hazard ignored',
     patches: [
       {
-        file: 'src/node/keyspace/keyspace.ts',
+        file: 'src/storage/keyspace/keyspace.ts',
         find: 'if (batch > store.awaitedBatch) store.awaitedBatch = batch;',
         replace: '',
       },
@@ -160,7 +160,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'hazard dropped with its key',
     patches: [
       {
-        file: 'src/node/keyspace/keyspace.ts',
+        file: 'src/storage/keyspace/keyspace.ts',
         find: 'if (batch > store.awaitedBatch) store.awaitedBatch = batch;',
         replace: 'if (record !== 0 && batch > store.awaitedBatch) store.awaitedBatch = batch;',
       },

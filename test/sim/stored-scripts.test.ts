@@ -1,7 +1,7 @@
 /** Tests that the scripts of SCRIPT LOAD are kept in the log, in snapshots and on every member. */
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { MAX_STORED_SCRIPT_BYTES, MAX_STORED_SCRIPTS } from '#node/keyspace/stored-scripts.ts';
+import { MAX_STORED_SCRIPT_BYTES, MAX_STORED_SCRIPTS } from '#storage/keyspace/stored-scripts.ts';
 import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import { ask, pass } from './clients/ask.ts';
 import { ClusterClient } from './migration/movers.ts';

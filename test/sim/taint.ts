@@ -8,12 +8,17 @@
  */
 import type { ByteWriter } from '#base/bytes.ts';
 import { latin1 } from '#base/bytes.ts';
-import { clientNameOf } from '#node/keyspace/databases.ts';
-import { EFFECT } from '#node/keyspace/effects/effects.ts';
-import { EffectReader } from '#node/keyspace/effects/reader.ts';
+import { clientNameOf } from '#storage/keyspace/databases.ts';
+import { EFFECT } from '#storage/keyspace/effects/effects.ts';
+import { EffectReader } from '#storage/keyspace/effects/reader.ts';
 import { rule } from '#node/raft/testing/rules.ts';
 import type { Member } from '#node/shard/member.ts';
-import { effectsFlags, EFFECTS_HEADER_BYTES, KIND_EFFECTS, LAST_PART } from '#node/feed/payload.ts';
+import {
+  effectsFlags,
+  EFFECTS_HEADER_BYTES,
+  KIND_EFFECTS,
+  LAST_PART,
+} from '#storage/feed/payload.ts';
 import type { Checks } from './checks.ts';
 import type { SimConnection } from './clients/client.ts';
 import type { SimMember } from './parts/member.ts';

@@ -1,7 +1,7 @@
 /** Tests a shard with members of two versions. An older member must receive nothing that it cannot read. */
 import { expect, test } from 'vitest';
 import { FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
-import { readVersion } from '#node/snapshot/format.ts';
+import { readVersion } from '#storage/snapshot/format.ts';
 import { pass } from './clients/ask.ts';
 import type { SimConnection } from './clients/client.ts';
 import type { SimMember } from './parts/member.ts';

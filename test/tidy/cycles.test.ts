@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 
 const src = join(import.meta.dirname, '../../src');
 const MODULES = [
-  'node/keyspace',
+  'storage/keyspace',
   'operator/controllers/memorycluster',
   'node/session',
   'node/shard',

@@ -18,7 +18,7 @@ import { openStore } from '#backup/store/open.ts';
 import { baseName, rangeName } from '#backup/timeline/names.ts';
 import { historiesAt } from '#backup/timeline/windows.ts';
 import { ARCHIVER_MAIN } from '#local/programs.ts';
-import { encodeFrames } from '#node/feed/frames.ts';
+import { encodeFrames } from '#storage/feed/frames.ts';
 import { ENTRY_NOOP } from '#protocol/log/entry.ts';
 import { clusterForTests } from './cluster.ts';
 

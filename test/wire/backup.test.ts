@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
 import type { NodeClient } from '#admin-client/client.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
+import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { clusterForTests } from './cluster.ts';
 
 const cluster = clusterForTests(`

@@ -2,11 +2,11 @@
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { FeedReader } from '#admin-client/feed-reader.ts';
-import { FrameCursor } from '#node/feed/frames.ts';
-import { KIND_SETTINGS } from '#node/feed/payload.ts';
-import { ORIGIN } from '#node/feed/position.ts';
-import { ShardTracker } from '#node/feed/shard-tracker.ts';
-import { Keyspace } from '#node/keyspace/keyspace.ts';
+import { FrameCursor } from '#storage/feed/frames.ts';
+import { KIND_SETTINGS } from '#storage/feed/payload.ts';
+import { ORIGIN } from '#storage/feed/position.ts';
+import { ShardTracker } from '#storage/feed/shard-tracker.ts';
+import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { clusterForTests } from './cluster.ts';
 
 const cluster = clusterForTests(

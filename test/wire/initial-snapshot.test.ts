@@ -13,8 +13,8 @@ import type { MemberStatus } from '#admin-client/wire.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
-import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { fileOf, HEAD } from '#storage/snapshot/testing/file.ts';
 
 const MANIFEST = `
 apiVersion: holdfast.dev/v1alpha1

@@ -14,7 +14,7 @@ import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { clusterFiles } from '#local/files.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
-import type { StreamPosition } from '#node/following/state.ts';
+import type { StreamPosition } from '#storage/following/state.ts';
 import type { ReplicatorStatus } from '#protocol/replicator/status.ts';
 import { loadConfig } from '#replicator/runtime/config.ts';
 import { ReplicatorService } from '#replicator/runtime/service.ts';

@@ -15,7 +15,7 @@ import { TimelineCache } from '#backup/archiver/timeline-cache.ts';
 import { FolderStore } from '#backup/store/folder.ts';
 import { type Chain, chainEndingAt, type ChainStart } from '#backup/timeline/chain.ts';
 import { rangeName, rangesFolder } from '#backup/timeline/names.ts';
-import { encodeFrames } from '#node/feed/frames.ts';
+import { encodeFrames } from '#storage/feed/frames.ts';
 import {
   EFFECTS_HEADER_BYTES,
   encodeDigest,
@@ -23,8 +23,8 @@ import {
   KIND_DIGEST,
   KIND_EFFECTS,
   KIND_MIGRATION,
-} from '#node/feed/payload.ts';
-import { ORIGIN } from '#node/feed/position.ts';
+} from '#storage/feed/payload.ts';
+import { ORIGIN } from '#storage/feed/position.ts';
 import { encodeMigrationEntry } from '#protocol/slots/entries.ts';
 import type { Entry } from '#protocol/log/entry.ts';
 import { Archive } from './archive.ts';

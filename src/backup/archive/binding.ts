@@ -3,8 +3,8 @@ import type { FollowedSource, Lineage, Part } from '#protocol/backup/manifest.ts
 import { readHead } from '#backup/job/restore-source.ts';
 import type { Chain, Range } from '#backup/timeline/chain.ts';
 import { followedSourceOf } from '#backup/timeline/source-time.ts';
-import { FrameCursor } from '#node/feed/frames.ts';
-import { KIND_CHECKPOINT } from '#node/feed/payload.ts';
+import { FrameCursor } from '#storage/feed/frames.ts';
+import { KIND_CHECKPOINT } from '#storage/feed/payload.ts';
 import type { Archive } from './archive.ts';
 import { FollowingTracker } from './following-tracker.ts';
 

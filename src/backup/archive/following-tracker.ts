@@ -1,9 +1,9 @@
 /** Derives the following state of a shard from a base backup and from the effects of its log. */
 import type { Following, RoleChange } from '#backup/timeline/chain.ts';
-import { readStateChange, stateOf } from '#node/following/records.ts';
-import type { FollowingMode, StreamPosition } from '#node/following/state.ts';
-import { EffectReader } from '#node/keyspace/effects/reader.ts';
-import type { LibraryMap } from '#node/keyspace/libraries.ts';
+import { readStateChange, stateOf } from '#storage/following/records.ts';
+import type { FollowingMode, StreamPosition } from '#storage/following/state.ts';
+import { EffectReader } from '#storage/keyspace/effects/reader.ts';
+import type { LibraryMap } from '#storage/keyspace/libraries.ts';
 
 /** Every range header repeats the changes. */
 const MAX_CHANGES = 32;

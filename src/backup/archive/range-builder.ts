@@ -7,8 +7,8 @@ import {
   lastTimeOf,
   type RangeHeader,
 } from '#backup/timeline/chain.ts';
-import { FeedError } from '#node/feed/errors.ts';
-import { FrameCursor } from '#node/feed/frames.ts';
+import { FeedError } from '#storage/feed/errors.ts';
+import { FrameCursor } from '#storage/feed/frames.ts';
 import {
   type CheckpointDigest,
   decodeDigest,
@@ -20,8 +20,8 @@ import {
   KIND_GENERATION,
   KIND_MIGRATION,
   LAST_PART,
-} from '#node/feed/payload.ts';
-import type { Position } from '#node/feed/position.ts';
+} from '#storage/feed/payload.ts';
+import type { Position } from '#storage/feed/position.ts';
 import { decodeMigrationEntry } from '#protocol/slots/entries.ts';
 import { FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
 import { FollowingTracker, mayChangeFollowing } from './following-tracker.ts';

@@ -14,8 +14,8 @@ import {
   lastTimeOf,
   type RangeHeader,
 } from '#backup/timeline/chain.ts';
-import { MAX_PAGE_BYTES } from '#node/feed/page.ts';
-import { ORIGIN } from '#node/feed/position.ts';
+import { MAX_PAGE_BYTES } from '#storage/feed/page.ts';
+import { ORIGIN } from '#storage/feed/position.ts';
 import { type ChainWriter, isChainDamage } from './chain-writer.ts';
 import { ChainEnd, type EndReason, feedError } from './errors.ts';
 import type { ShardMembers } from './shard-members.ts';

@@ -4,11 +4,15 @@ import { exportRdb } from '#backup/convert/testing/rdb-file.ts';
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
-import { addLabels, LABELS_TYPE, registerLabelsType } from '#node/keyspace/testing/example-type.ts';
-import { FileWriter } from '#node/snapshot/file-writer.ts';
-import { RecordFiler } from '#node/snapshot/record-filer.ts';
-import { FileMaker, fileOf, HEAD, load } from '#node/snapshot/testing/file.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import {
+  addLabels,
+  LABELS_TYPE,
+  registerLabelsType,
+} from '#storage/keyspace/testing/example-type.ts';
+import { FileWriter } from '#storage/snapshot/file-writer.ts';
+import { RecordFiler } from '#storage/snapshot/record-filer.ts';
+import { FileMaker, fileOf, HEAD, load } from '#storage/snapshot/testing/file.ts';
 
 function primaryWithLabels(): Driver {
   const driver = new Driver('primary');

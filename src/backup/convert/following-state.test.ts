@@ -1,11 +1,11 @@
 /** Tests the restore of a backup that was taken while its cluster followed another database. */
 import { expect, test } from 'vitest';
 import { ByteWriter } from '#base/bytes.ts';
-import { initialRecords } from '#node/following/records.ts';
-import { FOLLOWING_LEVEL } from '#node/following/state.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
-import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
+import { initialRecords } from '#storage/following/records.ts';
+import { FOLLOWING_LEVEL } from '#storage/following/state.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { SnapshotReader } from '#storage/snapshot/reader.ts';
+import { fileOf, HEAD } from '#storage/snapshot/testing/file.ts';
 import { Resharder } from './reshard.ts';
 
 test('an ordinary restore drops the following state', () => {

@@ -6,13 +6,13 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import { ByteReader } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { blockBytes } from '#node/data/arena.ts';
-import { SINGLE_HEADER_BYTES } from '#node/data/json/page-map.ts';
-import { ID_BYTES, PART } from '#node/data/stream/parts.ts';
-import { estimateTableBytes } from '#node/data/table-segments.ts';
-import { TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
-import { HEADER_BYTES, ROOT_BYTES, TYPE_JSON } from '#node/keyspace/record.ts';
-import type { RecordHead, RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
+import { blockBytes } from '#storage/data/arena.ts';
+import { SINGLE_HEADER_BYTES } from '#storage/data/json/page-map.ts';
+import { ID_BYTES, PART } from '#storage/data/stream/parts.ts';
+import { estimateTableBytes } from '#storage/data/table-segments.ts';
+import { TABLE_COUNT, tableOf } from '#storage/keyspace/databases.ts';
+import { HEADER_BYTES, ROOT_BYTES, TYPE_JSON } from '#storage/keyspace/record.ts';
+import type { RecordHead, RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
 
 const EXPIRY_BYTES = 12;
 const TREE_NODE_BYTES = 1024;

@@ -1,5 +1,5 @@
 /** A record visitor that accepts every record and discards it. */
-import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
+import type { RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
 
 const DUMMY_RECORD = 1;
 

@@ -1,12 +1,12 @@
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
-import { describeAll } from '#node/keyspace/testing/model.ts';
-import { RandomChanges } from '#node/keyspace/testing/random-changes.ts';
-import { readSnapshotHead } from '#node/snapshot/reader.ts';
-import { fileOf, HEAD, load } from '#node/snapshot/testing/file.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { describeAll } from '#storage/keyspace/testing/model.ts';
+import { RandomChanges } from '#storage/keyspace/testing/random-changes.ts';
+import { readSnapshotHead } from '#storage/snapshot/reader.ts';
+import { fileOf, HEAD, load } from '#storage/snapshot/testing/file.ts';
 import { planRdb } from './rdb/export.ts';
 import { type NewShard, Resharder } from './reshard.ts';
 

@@ -4,21 +4,21 @@
  * snapshot buffers one file block (64 KiB), so memory use does not grow with the size of the backup.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import { TABLE_COUNT } from '#node/keyspace/databases.ts';
-import type { LibraryMap } from '#node/keyspace/libraries.ts';
-import { newestCatalog } from '#node/keyspace/index-catalog.ts';
-import { mergeScripts } from '#node/keyspace/stored-scripts.ts';
-import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
-import { FileWriter } from '#node/snapshot/file-writer.ts';
+import { TABLE_COUNT } from '#storage/keyspace/databases.ts';
+import type { LibraryMap } from '#storage/keyspace/libraries.ts';
+import { newestCatalog } from '#storage/keyspace/index-catalog.ts';
+import { mergeScripts } from '#storage/keyspace/stored-scripts.ts';
+import type { RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
+import { FileWriter } from '#storage/snapshot/file-writer.ts';
 import {
   INITIAL_SNAPSHOT_INDEX,
   INITIAL_SNAPSHOT_TERM,
   type SnapshotHead,
-} from '#node/snapshot/format.ts';
-import { OpCopier } from '#node/snapshot/op-copier.ts';
-import { OpShifter } from '#node/snapshot/op-shifter.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
-import { RecordFiler } from '#node/snapshot/record-filer.ts';
+} from '#storage/snapshot/format.ts';
+import { OpCopier } from '#storage/snapshot/op-copier.ts';
+import { OpShifter } from '#storage/snapshot/op-shifter.ts';
+import { SnapshotReader } from '#storage/snapshot/reader.ts';
+import { RecordFiler } from '#storage/snapshot/record-filer.ts';
 
 /** A shard for which an initial snapshot is written. */
 export interface NewShard {

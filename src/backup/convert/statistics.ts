@@ -2,9 +2,9 @@
  * Collects statistics while a snapshot file is read: the bytes in each slot and the number of keys outside database 0.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import { DATABASE_MAP_TABLE, tableOf } from '#node/keyspace/databases.ts';
-import { OP_OPEN, OP_PART } from '#node/snapshot/format.ts';
-import type { OpListener, OpReader } from '#node/snapshot/op-reader.ts';
+import { DATABASE_MAP_TABLE, tableOf } from '#storage/keyspace/databases.ts';
+import { OP_OPEN, OP_PART } from '#storage/snapshot/format.ts';
+import type { OpListener, OpReader } from '#storage/snapshot/op-reader.ts';
 
 /** The statistics of one file. */
 export class SnapshotStatistics implements OpListener {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { Driver } from '#node/keyspace/testing/driver.ts';
-import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { fileOf, HEAD } from '#storage/snapshot/testing/file.ts';
 import { withoutSettings } from './without-settings.ts';
 
 const driver = new Driver('primary');

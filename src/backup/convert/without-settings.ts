@@ -3,12 +3,12 @@
  * result is an ordinary snapshot file with the same records and digest.
  *
  * The settings are in the file's first block, the head. The head's checksum seeds the checksums of all other blocks
- * (rule S2 in src/node/snapshot/FORMAT.md), so every block gets a new checksum although only the head's content
+ * (rule S2 in src/storage/snapshot/FORMAT.md), so every block gets a new checksum although only the head's content
  * changes.
  */
 import { ByteWriter } from '#base/bytes.ts';
-import { BlockReader } from '#node/snapshot/block-reader.ts';
-import { BlockWriter } from '#node/snapshot/block-writer.ts';
+import { BlockReader } from '#storage/snapshot/block-reader.ts';
+import { BlockWriter } from '#storage/snapshot/block-writer.ts';
 import {
   BLOCK_DATA,
   BLOCK_HEAD,
@@ -20,7 +20,7 @@ import {
   MAX_PAYLOAD_BYTES,
   PREAMBLE_BYTES,
   SnapshotCorruptError,
-} from '#node/snapshot/format.ts';
+} from '#storage/snapshot/format.ts';
 
 export interface SizedFile {
   readonly sizeBytes: number;

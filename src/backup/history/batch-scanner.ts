@@ -2,9 +2,9 @@
 import { sourceTimeIn } from '#backup/archive/following-tracker.ts';
 import type { HistoryEvent } from '#protocol/backup/archive-tasks.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { prefixOf, storedNameIn } from '#node/keyspace/databases.ts';
-import { EFFECT } from '#node/keyspace/effects/effects.ts';
-import { EffectReader } from '#node/keyspace/effects/reader.ts';
+import { prefixOf, storedNameIn } from '#storage/keyspace/databases.ts';
+import { EFFECT } from '#storage/keyspace/effects/effects.ts';
+import { EffectReader } from '#storage/keyspace/effects/reader.ts';
 import { DESCRIPTIONS } from './descriptions.ts';
 
 export interface WatchedKey {

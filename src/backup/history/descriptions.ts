@@ -1,5 +1,5 @@
 /** Describes effects for the history of a key. */
-import { EFFECT, type EffectOp } from '#node/keyspace/effects/effects.ts';
+import { EFFECT, type EffectOp } from '#storage/keyspace/effects/effects.ts';
 
 /** Null for the effects that name no key, or do not change the first key that they name. */
 export const DESCRIPTIONS: Readonly<Record<EffectOp, string | null>> = {

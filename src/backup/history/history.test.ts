@@ -13,7 +13,7 @@ import {
 } from '#backup/replay/testing/recorded-cluster.ts';
 import { rangeName } from '#backup/timeline/names.ts';
 import { latin1, utf8 } from '#base/bytes.ts';
-import { prefixOf } from '#node/keyspace/databases.ts';
+import { prefixOf } from '#storage/keyspace/databases.ts';
 
 function history(
   { folder }: RecordedCluster,

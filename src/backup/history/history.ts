@@ -3,7 +3,7 @@ import type { ArchiveReport, HistoryEvent, HistoryTask } from '#protocol/backup/
 import { chooseArchive, openArchives } from '#backup/replay/open-archives.ts';
 import type { Store } from '#backup/store/store.ts';
 import { windowsOf } from '#backup/timeline/windows.ts';
-import { DATABASE_COUNT, hasPrefix } from '#node/keyspace/databases.ts';
+import { DATABASE_COUNT, hasPrefix } from '#storage/keyspace/databases.ts';
 import type { WatchedKey } from './batch-scanner.ts';
 import { search } from './search.ts';
 

@@ -4,9 +4,9 @@
  */
 import type { HistoryEvent } from '#protocol/backup/archive-tasks.ts';
 import type { Period } from '#protocol/backup/archiver.ts';
-import { type EffectsSink, EntryDecoder, IGNORED_EVENTS } from '#node/feed/decoder.ts';
-import { FrameCursor } from '#node/feed/frames.ts';
-import { effectsFlags, FIRST_PART, KIND_EFFECTS } from '#node/feed/payload.ts';
+import { type EffectsSink, EntryDecoder, IGNORED_EVENTS } from '#storage/feed/decoder.ts';
+import { FrameCursor } from '#storage/feed/frames.ts';
+import { effectsFlags, FIRST_PART, KIND_EFFECTS } from '#storage/feed/payload.ts';
 import type { BatchScanner } from './batch-scanner.ts';
 import type { Deletions } from './mass-deletions.ts';
 

@@ -7,10 +7,10 @@ import { readPart } from '#backup/job/stored-backups.ts';
 import type { Store } from '#backup/store/store.ts';
 import { type Base, type Chain, lastTimeOf } from '#backup/timeline/chain.ts';
 import { isBoundTo } from '#backup/timeline/windows.ts';
-import { DATABASE_COUNT, DATABASE_MAP_TABLE, tableOf } from '#node/keyspace/databases.ts';
-import { OP_WHOLE } from '#node/snapshot/format.ts';
-import type { OpReader } from '#node/snapshot/op-reader.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
+import { DATABASE_COUNT, DATABASE_MAP_TABLE, tableOf } from '#storage/keyspace/databases.ts';
+import { OP_WHOLE } from '#storage/snapshot/format.ts';
+import type { OpReader } from '#storage/snapshot/op-reader.ts';
+import { SnapshotReader } from '#storage/snapshot/reader.ts';
 
 /** Segments double in size, so that a short search reads little and a long one rarely lists the ranges. */
 const MIN_RANGES = 16;

@@ -19,7 +19,7 @@ import { type SizedFile, withoutSettings } from '#backup/convert/without-setting
 import { type Store, StoreError } from '#backup/store/store.ts';
 import { invariant } from '#base/invariant.ts';
 import { countTransientBytes } from '#node/gc/collect.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
+import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { type Cut, cutShards } from './cut-points.ts';
 import { BackupJobError } from './errors.ts';
 import { sumStatistics } from './manifest-statistics.ts';

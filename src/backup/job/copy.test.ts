@@ -8,7 +8,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Manifest } from '#protocol/backup/manifest.ts';
 import type { Access, CopyTask } from '#protocol/backup/task.ts';
 import { openStore } from '#backup/store/open.ts';
-import { HEAD } from '#node/snapshot/testing/file.ts';
+import { HEAD } from '#storage/snapshot/testing/file.ts';
 import { completeBackup, readManifest } from './stored-backups.ts';
 import { folderAt, lastReport, makeBackup } from './testing/made-backup.ts';
 

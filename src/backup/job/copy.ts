@@ -5,7 +5,7 @@ import { copyName, partName } from '#protocol/backup/names.ts';
 import type { CopyTask } from '#protocol/backup/task.ts';
 import { withoutSettings } from '#backup/convert/without-settings.ts';
 import type { Store } from '#backup/store/store.ts';
-import { SnapshotCorruptError } from '#node/snapshot/format.ts';
+import { SnapshotCorruptError } from '#storage/snapshot/format.ts';
 import { Progress, type Reporter } from './progress.ts';
 import {
   checked,

@@ -23,12 +23,12 @@ import {
 import { SEARCH_MODULE_TYPES } from '#backup/convert/rdb/search-names.ts';
 import type { Resharder, SourceHead } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
-import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
-import { newestCatalog } from '#node/keyspace/index-catalog.ts';
-import { bytesOf, MAX_LIBRARY_BYTES } from '#node/keyspace/libraries.ts';
+import { DATABASE_COUNT } from '#storage/keyspace/databases.ts';
+import { newestCatalog } from '#storage/keyspace/index-catalog.ts';
+import { bytesOf, MAX_LIBRARY_BYTES } from '#storage/keyspace/libraries.ts';
 import { Catalog } from '#node/search/catalog/catalog.ts';
-import { SnapshotCorruptError, type SnapshotHead } from '#node/snapshot/format.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
+import { SnapshotCorruptError, type SnapshotHead } from '#storage/snapshot/format.ts';
+import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { BackupJobError } from './errors.ts';
 import { aofRefusal, isRdbSource, rdbFiles, refuseAofName } from './rdb-sources.ts';
 import { damaged, readManifest, readPart } from './stored-backups.ts';

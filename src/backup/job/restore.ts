@@ -14,7 +14,7 @@ import type { Store } from '#backup/store/store.ts';
 import { latin1 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { loadableBytes } from '#protocol/config/budget.ts';
-import { fitsBackfill } from '#node/keyspace/index-catalog.ts';
+import { fitsBackfill } from '#storage/keyspace/index-catalog.ts';
 import { BackupJobError } from './errors.ts';
 import { clientsOf } from './members.ts';
 import { Progress, type Reporter } from './progress.ts';

@@ -6,7 +6,7 @@ import { planReplay, planReport } from '#backup/replay/plan.ts';
 import { replay } from '#backup/replay/replay.ts';
 import { openStore } from '#backup/store/open.ts';
 import type { Store } from '#backup/store/store.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
+import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { Activity } from './activity.ts';
 import { backUp } from './backup.ts';
 import { copyBackup } from './copy.ts';

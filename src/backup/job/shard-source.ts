@@ -11,8 +11,8 @@ import type { ShardAccess } from '#protocol/backup/task.ts';
 import { ByteReader } from '#base/bytes.ts';
 import { parseSlotRange } from '#base/slot.ts';
 import { decodeSlots } from '#protocol/slots/descriptor.ts';
-import type { SnapshotHead } from '#node/snapshot/format.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
+import type { SnapshotHead } from '#storage/snapshot/format.ts';
+import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { BackupJobError } from './errors.ts';
 
 /** The backup fails if a shard does not respond or creates no snapshot for this long. */

@@ -17,8 +17,8 @@ import type { ListedBackup } from '#protocol/backup/task.ts';
 import { MAGIC_TEXT } from '#backup/store/encrypted-format.ts';
 import { type Store, StoreError, type StoreErrorCode } from '#backup/store/store.ts';
 import { countTransientBytes } from '#node/gc/collect.ts';
-import { SnapshotCorruptError } from '#node/snapshot/format.ts';
-import type { SnapshotReader } from '#node/snapshot/reader.ts';
+import { SnapshotCorruptError } from '#storage/snapshot/format.ts';
+import type { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { BackupJobError } from './errors.ts';
 
 /** Larger than a manifest of 500 shards. */

@@ -8,10 +8,10 @@ import { SnapshotStatistics } from '#backup/convert/statistics.ts';
 import type { Store } from '#backup/store/store.ts';
 import { ByteWriter } from '#base/bytes.ts';
 import { countTransientBytes } from '#node/gc/collect.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { SnapshotHead } from '#node/snapshot/format.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
-import { SnapshotWriter } from '#node/snapshot/writer.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import type { SnapshotHead } from '#storage/snapshot/format.ts';
+import { SnapshotReader } from '#storage/snapshot/reader.ts';
+import { SnapshotWriter } from '#storage/snapshot/writer.ts';
 
 const RECORDS_PER_STEP = 2000;
 

@@ -2,8 +2,8 @@
 import { randomInt } from 'node:crypto';
 import { BackupJobError } from '#backup/job/errors.ts';
 import { collectGarbage } from '#node/gc/collect.ts';
-import { Keyspace } from '#node/keyspace/keyspace.ts';
-import { maxHeldBytes } from '#node/keyspace/memory/memory-use.ts';
+import { Keyspace } from '#storage/keyspace/keyspace.ts';
+import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
 
 const ELEMENTS_PER_SLICE = 20_000;
 /** A smaller keyspace does not justify a full garbage collection. */

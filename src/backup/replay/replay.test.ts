@@ -7,10 +7,10 @@ import { folderAt, lastReport } from '#backup/job/testing/made-backup.ts';
 import { rangeName } from '#backup/timeline/names.ts';
 import { utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
-import { FIRST_PART, LAST_PART } from '#node/feed/payload.ts';
-import { EFFECT } from '#node/keyspace/effects/effects.ts';
-import { RandomChanges } from '#node/keyspace/testing/random-changes.ts';
-import { jsonType } from '#node/keyspace/types/json/declaration.ts';
+import { FIRST_PART, LAST_PART } from '#storage/feed/payload.ts';
+import { EFFECT } from '#storage/keyspace/effects/effects.ts';
+import { RandomChanges } from '#storage/keyspace/testing/random-changes.ts';
+import { jsonType } from '#storage/keyspace/types/json/declaration.ts';
 import {
   ALL,
   expectReport,

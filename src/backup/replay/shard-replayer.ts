@@ -5,9 +5,9 @@
 import type { SlotRange } from '#protocol/backup/manifest.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { type CheckpointDigest, KIND_CHECKPOINT } from '#node/feed/payload.ts';
-import { ShardTracker, type ShardTrackerOptions } from '#node/feed/shard-tracker.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import { type CheckpointDigest, KIND_CHECKPOINT } from '#storage/feed/payload.ts';
+import { ShardTracker, type ShardTrackerOptions } from '#storage/feed/shard-tracker.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { MigratingKeys } from '#protocol/slots/ledger.ts';
 import { ownsAll } from '#protocol/slots/spans.ts';
 import type { Entry } from '#protocol/log/entry.ts';

@@ -4,8 +4,8 @@
  */
 import type { Gap } from '#protocol/backup/archiver.ts';
 import type { ArchiveBinding, Manifest } from '#protocol/backup/manifest.ts';
-import type { CheckpointDigest } from '#node/feed/payload.ts';
-import type { Position } from '#node/feed/position.ts';
+import type { CheckpointDigest } from '#storage/feed/payload.ts';
+import type { Position } from '#storage/feed/position.ts';
 import type { MigrationEntry } from '#protocol/slots/entries.ts';
 
 export interface ChainId {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Manifest } from '#protocol/backup/manifest.ts';
 import { clusterFolder, isBackupObjectName, manifestName } from '#protocol/backup/names.ts';
-import { ORIGIN } from '#node/feed/position.ts';
+import { ORIGIN } from '#storage/feed/position.ts';
 import type { Base, Chain, ChainStart, RangeHeader, Timeline } from './chain.ts';
 import { baseName, chainName, isBaseManifestName, rangeName } from './names.ts';
 import { expiredOf, type RetentionInput } from './retention.ts';

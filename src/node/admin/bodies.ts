@@ -4,8 +4,8 @@
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { TokenTrust } from '#protocol/acl/login.ts';
-import { MAX_PAGE_BYTES } from '#node/feed/page.ts';
-import { MAX_STATE_BYTES, STREAM_NAME, type StreamPosition } from '#node/following/state.ts';
+import { MAX_PAGE_BYTES } from '#storage/feed/page.ts';
+import { MAX_STATE_BYTES, STREAM_NAME, type StreamPosition } from '#storage/following/state.ts';
 import type {
   FollowingRequest,
   BootstrapRecord,

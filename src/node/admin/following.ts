@@ -1,7 +1,7 @@
 /** Implements the admin routes of a shard that follows another database. */
 import { unreachable } from '#base/invariant.ts';
-import { FollowingRefusal, REFUSAL_STATUS } from '#node/following/refusals.ts';
-import type { FollowingReport } from '#node/following/state.ts';
+import { FollowingRefusal, REFUSAL_STATUS } from '#storage/following/refusals.ts';
+import type { FollowingReport } from '#storage/following/state.ts';
 import { maxUnitBytes } from '#node/shard/following/limits.ts';
 import type { Operation } from '#node/shard/following/requests.ts';
 import type { Member } from '#node/shard/member.ts';

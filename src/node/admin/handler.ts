@@ -6,7 +6,7 @@
  * conflict with the member's current state, and 503 for a request that can be retried later.
  */
 import type { TokenTrust } from '#protocol/acl/login.ts';
-import type { DemoteRequest, PromoteRequest, StopRequest } from '#node/following/state.ts';
+import type { DemoteRequest, PromoteRequest, StopRequest } from '#storage/following/state.ts';
 import type { MigrationStatus } from '#node/shard/slots/migration.ts';
 
 /** The response of GET /v1/status. Continuously changing numbers are in the metrics instead. */
@@ -356,7 +356,7 @@ export interface AdminHandler {
   /** @param awaitedIndex the caller waits for a file that covers this index; 0 if it does not wait. */
   snapshots(awaitedIndex: number): Promise<Answer<{ readonly files: readonly SnapshotFile[] }>>;
   snapshotPiece(index: number, offset: number, maxBytes: number): Promise<Answer<Piece>>;
-  /** Returns a page of the change feed (`#node/feed/page.ts`). */
+  /** Returns a page of the change feed (`#storage/feed/page.ts`). */
   readLog(request: LogRequest): Promise<Answer<Piece>>;
   /** Stores the next chunk of the initial snapshot. Offset 0 restarts the upload. */
   putInitialSnapshot(offset: number, octets: Uint8Array): Promise<Answer<Record<string, never>>>;

@@ -4,9 +4,9 @@
  */
 import { Readable } from 'node:stream';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { encodeFrames, FRAME_HEADER_BYTES, positionOf } from '#node/feed/frames.ts';
-import { encodePageHead, type PageHead } from '#node/feed/page.ts';
-import { ORIGIN, type Position } from '#node/feed/position.ts';
+import { encodeFrames, FRAME_HEADER_BYTES, positionOf } from '#storage/feed/frames.ts';
+import { encodePageHead, type PageHead } from '#storage/feed/page.ts';
+import { ORIGIN, type Position } from '#storage/feed/position.ts';
 import type { Member } from '#node/shard/member.ts';
 import type { FeedLog } from '#node/shard/ports.ts';
 import type { LogRequest, Piece } from './handler.ts';

@@ -3,7 +3,7 @@
  * member, only a disk with a memberId. The server code creates the member through {@link AdminNode.form}.
  */
 import { generationOf } from '#base/generation.ts';
-import { NEVER_FOLLOWED } from '#node/following/state.ts';
+import { NEVER_FOLLOWED } from '#storage/following/state.ts';
 import { maxUnitBytes } from '#node/shard/following/limits.ts';
 import type { Member } from '#node/shard/member.ts';
 import type { FeedLog } from '#node/shard/ports.ts';

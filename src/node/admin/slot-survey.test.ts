@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { slotOfKey } from '#base/slot.ts';
-import { Keyspace } from '#node/keyspace/keyspace.ts';
+import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { SlotSurvey } from './slot-survey.ts';
 
 test('polling returns the slot sizes, which are cached and measured again after ten minutes', async () => {

@@ -7,8 +7,8 @@
  * A retry has the same arguments as the first attempt. A command that waits for keys is retried in an execution unit,
  * and the user's current permissions are checked again.
  */
-import { parseLongDouble } from '#node/data/long-double.ts';
-import type { KeyType } from '#node/keyspace/keyspace.ts';
+import { parseLongDouble } from '#storage/data/long-double.ts';
+import type { KeyType } from '#storage/keyspace/keyspace.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { INT64_MAX } from '#protocol/resp/number.ts';

@@ -1,5 +1,5 @@
 /** Parses a database index argument (Redis: getIntFromObjectOrReply, selectDb). */
-import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
+import { DATABASE_COUNT } from '#storage/keyspace/databases.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { CommandContext } from './spec.ts';
 

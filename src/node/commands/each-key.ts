@@ -1,5 +1,5 @@
 /** Iterates over the keys of a multi-key command and prefetches their records. */
-import { MAX_PREFETCH_KEYS } from '#node/keyspace/prefetch.ts';
+import { MAX_PREFETCH_KEYS } from '#storage/keyspace/prefetch.ts';
 import type { CommandContext } from './spec.ts';
 
 /** Processes the key in argument `i`. Returns true if the key should be counted. */

@@ -5,9 +5,9 @@
  * reached. That is enough for most commands, because the size of their request bounds what they add. A command that can
  * create much more data than its request contains must call the checks in this file before it changes anything.
  */
-import { MAX_SERIES_COUNT } from '#node/keyspace/effects/effects.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { maxHeldBytes } from '#node/keyspace/memory/memory-use.ts';
+import { MAX_SERIES_COUNT } from '#storage/keyspace/effects/effects.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
 import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import type { CommandContext } from './spec.ts';
 

@@ -2,7 +2,7 @@
  * Helpers that commands call to emit keyspace notifications. As in Redis, a command emits the event after the change.
  * If notifications are off, a call costs one comparison.
  */
-import type { KeyEvent } from '#node/keyspace/key-events.ts';
+import type { KeyEvent } from '#storage/keyspace/key-events.ts';
 import type { CommandContext } from './spec.ts';
 
 /** Emits `event` for the key in argument `keyAt`. */

@@ -5,7 +5,7 @@ import type { CommandContext } from './spec.ts';
 
 const UINT64_MAX = 0xffff_ffff_ffff_ffffn;
 /**
- * A cursor holds a 32-bit hash and a table number (`#node/keyspace/databases.ts`). There are more tables than slots.
+ * A cursor holds a 32-bit hash and a table number (`#storage/keyspace/databases.ts`). There are more tables than slots.
  */
 const CURSOR_BITS = 47;
 const DEFAULT_COUNT = 10;

@@ -7,7 +7,7 @@
  * special cases, such as those that run immediately inside MULTI (command-index.ts). The fields and values match Redis'
  * COMMAND, COMMAND DOCS and key specifications, but the descriptive text is our own.
  */
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { NodePort } from './node-port.ts';
@@ -173,7 +173,7 @@ export interface CommandContext {
   readonly given: Arguments;
   readonly reply: ReplyWriter;
   readonly keyspace: Keyspace;
-  /** The internal index of the connection's database in the keyspace (`#node/keyspace/databases.ts`). */
+  /** The internal index of the connection's database in the keyspace (`#storage/keyspace/databases.ts`). */
   readonly physicalDb: number;
   readonly session: SessionPort;
   readonly node: NodePort;

@@ -1,6 +1,6 @@
 /** Estimates the memory that a copy of a value needs. */
 import type { ByteRange } from '#base/byte-range.ts';
-import type { ElementVisitor, Keyspace } from '#node/keyspace/keyspace.ts';
+import type { ElementVisitor, Keyspace } from '#storage/keyspace/keyspace.ts';
 
 class ContentSize implements ElementVisitor {
   bytes = 0;

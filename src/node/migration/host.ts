@@ -3,7 +3,7 @@ import type { ByteWriter } from '#base/bytes.ts';
 import type { MigrationFrame, Offer } from './frames.ts';
 import type { Ledger, MigratingKeys } from '#protocol/slots/ledger.ts';
 
-/** Copies slots as effects while they change (`#node/keyspace/transfer/slot-copy.ts`). */
+/** Copies slots as effects while they change (`#storage/keyspace/transfer/slot-copy.ts`). */
 export interface Copy {
   readonly keys: number;
   /** True if the copy cannot progress while clients write to its slots. */
@@ -14,7 +14,7 @@ export interface Copy {
   step(maxBytes: number): boolean;
 }
 
-/** Digests slots in steps (`#node/keyspace/digest/digest-pass.ts`). */
+/** Digests slots in steps (`#storage/keyspace/digest/digest-pass.ts`). */
 export interface Digesting {
   step(maxBytes: number): boolean;
 }

@@ -31,8 +31,8 @@ import {
   INITIAL_SNAPSHOT_TERM,
   type SnapshotHead,
   TRAILER_BYTES,
-} from '#node/snapshot/format.ts';
-import { readSnapshotHead, readSnapshotTrailer, SnapshotReader } from '#node/snapshot/reader.ts';
+} from '#storage/snapshot/format.ts';
+import { readSnapshotHead, readSnapshotTrailer, SnapshotReader } from '#storage/snapshot/reader.ts';
 
 /** Bytes verified in one step. That takes a few milliseconds, on a member that serves no clients yet. */
 const SLICE_BYTES = 256 << 10;

@@ -3,9 +3,9 @@ import { withAlternative } from '#node/commands/alternatives.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
 import type { CommandLimits } from '#node/commands/memory-limits.ts';
-import type { AdmittedKeys } from '#node/keyspace/admitted-keys.ts';
-import { hasPrefix } from '#node/keyspace/databases.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { AdmittedKeys } from '#storage/keyspace/admitted-keys.ts';
+import { hasPrefix } from '#storage/keyspace/databases.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { Transaction } from './transaction.ts';
@@ -51,7 +51,7 @@ function slotOfCounted(args: Arguments, countAt: number, keyspace: Keyspace): nu
   return slot;
 }
 
-/** Whether the command names a key with the reserved prefix (`#node/keyspace/databases.ts`). */
+/** Whether the command names a key with the reserved prefix (`#storage/keyspace/databases.ts`). */
 export function namesReservedKey(entry: CommandEntry, args: Arguments): boolean {
   const { keyAt } = entry;
   if (keyAt > 0) return hasPrefix(args.bytes, args.start(keyAt), args.end(keyAt));

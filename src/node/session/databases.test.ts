@@ -1,7 +1,7 @@
 /** Tests the behavior of multiple databases that `test/conformance/databases.test.ts` cannot compare with Redis. */
 import { expect, test } from 'vitest';
 import { latin1 } from '#base/bytes.ts';
-import { prefixOf } from '#node/keyspace/databases.ts';
+import { prefixOf } from '#storage/keyspace/databases.ts';
 import { TestHost } from './testing/host.ts';
 
 function standaloneHost(): TestHost {

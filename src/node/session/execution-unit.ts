@@ -14,7 +14,7 @@
  */
 import { MicrosecondClock, withinMillisecond } from '#base/microsecond-clock.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from './connection/pending-replies.ts';
 import type { ShardState, UnitBoundaries } from './host.ts';
 import type { Pushes } from './push/pushes.ts';

@@ -21,7 +21,7 @@ import type { BlockedCommand } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { CommandLimits } from '#node/commands/memory-limits.ts';
 import type { NodePort } from '#node/commands/node-port.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { SearchService } from '#node/search/distributed/service.ts';
 import type { ClientMemory } from './connection/client-memory.ts';

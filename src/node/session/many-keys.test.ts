@@ -1,6 +1,6 @@
 /** Tests commands with more keys than are prefetched at a time, and the commands that follow them. */
 import { expect, test } from 'vitest';
-import { MAX_PREFETCH_KEYS } from '#node/keyspace/prefetch.ts';
+import { MAX_PREFETCH_KEYS } from '#storage/keyspace/prefetch.ts';
 import { TestHost } from './testing/host.ts';
 
 const COUNTS = [1, 2, MAX_PREFETCH_KEYS, MAX_PREFETCH_KEYS + 1, 3 * MAX_PREFETCH_KEYS + 5];

@@ -1,6 +1,6 @@
 /** Prefetches the keys of pipelined commands that have arrived but have not run yet. */
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { MAX_PREFETCH_KEYS } from '#node/keyspace/prefetch.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import { MAX_PREFETCH_KEYS } from '#storage/keyspace/prefetch.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 import type { RequestDecoder } from '#protocol/resp/decoder.ts';
 

@@ -1,13 +1,13 @@
 /**
  * Rewrites a command's key arguments to the names under which the keyspace stores them. The keyspace tells databases
  * apart by a key prefix with the number of the physical database, which differs from the number in SELECT only after
- * SWAPDB. Physical database 0 has no prefix (`#node/keyspace/databases.ts`). The command's implementation gets the
+ * SWAPDB. Physical database 0 has no prefix (`#storage/keyspace/databases.ts`). The command's implementation gets the
  * prefixed names; ACL checks, MONITOR and the slow log see the client's names.
  */
 import { copyBytes, viewOf } from '#base/copy.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
-import { PREFIX_LENGTH, PREFIXES } from '#node/keyspace/databases.ts';
+import { PREFIX_LENGTH, PREFIXES } from '#storage/keyspace/databases.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 
 /** A larger buffer is not kept for the next command. */

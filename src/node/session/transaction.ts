@@ -3,9 +3,9 @@ import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import { HEAP_BYTES_PER_KEY } from '#node/commands/memory-limits.ts';
-import { storedNameIn, clientNameStart, physicalDbOfKey } from '#node/keyspace/databases.ts';
-import { COMPACT_LEVEL } from '#node/keyspace/effects/effects.ts';
-import type { Keyspace, WatchToken } from '#node/keyspace/keyspace.ts';
+import { storedNameIn, clientNameStart, physicalDbOfKey } from '#storage/keyspace/databases.ts';
+import { COMPACT_LEVEL } from '#storage/keyspace/effects/effects.ts';
+import type { Keyspace, WatchToken } from '#storage/keyspace/keyspace.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 
 /** The cost of a queued argument besides its bytes: its position here, and its overhead once it is stored. */

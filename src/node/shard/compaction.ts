@@ -1,6 +1,6 @@
 /** Returns freed memory and defragments the keyspace: a little at each tick, and at full speed if that is urgent. */
 import type { Clock } from '#base/clock.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 
 /** The keys and elements that a slice frees, and those that it scans for compaction: half a millisecond each. */
 const SLICE_ELEMENTS = 2000;

@@ -4,8 +4,8 @@
  */
 import type { Clock } from '#base/clock.ts';
 import type { ServerSettings } from '#node/commands/server/settings.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { type EvictionRules, isEvictionPolicy } from '#node/keyspace/memory/eviction.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import { type EvictionRules, isEvictionPolicy } from '#storage/keyspace/memory/eviction.ts';
 
 const KEYS_IN_A_STEP = 50;
 /** A fifth of the time between two ticks. */

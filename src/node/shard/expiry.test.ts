@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
-import { Keyspace } from '#node/keyspace/keyspace.ts';
+import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { Expiry } from './expiry.ts';
 
 const STOPPED_CLOCK = { monotonicMs: () => 0, wallMs: () => 0 };

@@ -3,7 +3,7 @@
  * there is a backlog, so that deletion keeps up with expiry.
  */
 import type { Clock } from '#base/clock.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { MissedTicks, TICK_MS } from './missed-ticks.ts';
 
 const KEYS_IN_A_STEP = 200;

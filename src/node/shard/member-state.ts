@@ -3,7 +3,7 @@
  * methods that it needs with TypeScript's `Pick`; `member.ts` implements and documents them.
  */
 import type { UserTable } from '#protocol/acl/users.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { Ledger } from '#protocol/slots/ledger.ts';
 import type { Migrations } from '#node/migration/migrations.ts';
 import type { Raft } from '#node/raft/raft.ts';
@@ -11,7 +11,7 @@ import type { VectorStore } from '#node/vectors/store.ts';
 import type { ServingState } from './options.ts';
 import type { Batches } from './replication/batches.ts';
 import type { EntryApplier } from './replication/entry-applier.ts';
-import type { Settings } from '#node/feed/payload.ts';
+import type { Settings } from '#storage/feed/payload.ts';
 import type { Ownership } from './slots/ownership.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
 

@@ -15,7 +15,7 @@
  *   other consequences of a role change.
  */
 import type { UserTable } from '#protocol/acl/users.ts';
-import { Keyspace } from '#node/keyspace/keyspace.ts';
+import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { MembershipChange, MembershipRefusal } from '#node/raft/membership.ts';
 import { Raft, type Recovered } from '#node/raft/raft.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
@@ -49,7 +49,7 @@ import { Generations } from './replication/generations.ts';
 import { HeartbeatWatch } from './replication/heartbeat-watch.ts';
 import { IDLE_ENTRY_DISK_BYTES, IdleEntries } from './replication/idle-entries.ts';
 import { Lags } from './replication/lags.ts';
-import { encodeSettings, KIND_SETTINGS, type Settings } from '#node/feed/payload.ts';
+import { encodeSettings, KIND_SETTINGS, type Settings } from '#storage/feed/payload.ts';
 import { Proposals } from './replication/proposals.ts';
 import { RaftFrames } from './replication/raft-frames.ts';
 import { READERS_MS } from './replication/readers.ts';

@@ -1,8 +1,8 @@
 /** Connects search (`#node/search`) to this member's role, log, slots and peers. */
 import type { Clock } from '#base/clock.ts';
 import type { Coverage, SlotMap } from '#node/cluster/slot-map.ts';
-import { CATALOG_LEVEL } from '#node/keyspace/index-catalog.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import { CATALOG_LEVEL } from '#storage/keyspace/index-catalog.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { SearchHost } from '#node/search/distributed/host.ts';
 import type { SlotSet } from '#node/search/distributed/slot-set.ts';
 import type { VectorStore } from '#node/vectors/store.ts';

@@ -1,6 +1,6 @@
 /**
- * Encodes a graph as snapshot blocks (§7 of src/node/snapshot/FORMAT.md) while it keeps changing. The result need not
- * match the snapshot's keys, because documents claim restored nodes by the hashes of their vectors.
+ * Encodes a graph as snapshot blocks (§7 of src/storage/snapshot/FORMAT.md) while it keeps changing. The result need
+ * not match the snapshot's keys, because documents claim restored nodes by the hashes of their vectors.
  */
 import { ByteWriter } from '#base/bytes.ts';
 import type { Graph } from './graph.ts';

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { waitFor } from '#backup/companion/wait.ts';
 import { invariant } from '#base/invariant.ts';
-import type { StreamPosition } from '#node/following/state.ts';
+import type { StreamPosition } from '#storage/following/state.ts';
 import type { Problem } from '#protocol/replicator/status.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';
 import type { StreamWriter } from '#replicator/target/stream-writer.ts';

@@ -1,7 +1,7 @@
 /** The rules of the preflight check. Sizes are estimates, so only a large excess is an error. */
 import { CommandIndex } from '#node/commands/command-index.ts';
 import { admittedCommands } from '#node/commands/table.ts';
-import { DATABASE_COUNT } from '#node/keyspace/databases.ts';
+import { DATABASE_COUNT } from '#storage/keyspace/databases.ts';
 import type { Finding } from '#protocol/replicator/status.ts';
 import { commonSlots, countSlots, type Slots, type SourceShard } from './discovery.ts';
 import type { Info } from './info.ts';

@@ -1,5 +1,5 @@
 /** Encodes the part of a stream position that members do not interpret. It suffices to resume without the spool. */
-import type { StreamPosition } from '#node/following/state.ts';
+import type { StreamPosition } from '#storage/following/state.ts';
 import type { Slots } from './discovery.ts';
 
 export interface PositionDetail {

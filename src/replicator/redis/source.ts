@@ -2,7 +2,7 @@
 import { waitFor } from '#backup/companion/wait.ts';
 import { openRdb } from '#backup/job/restore-source.ts';
 import { invariant } from '#base/invariant.ts';
-import type { StreamPosition } from '#node/following/state.ts';
+import type { StreamPosition } from '#storage/following/state.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { CutoverResult, Finding, Problem } from '#protocol/replicator/status.ts';
 import { Spool } from '#replicator/spool/spool.ts';

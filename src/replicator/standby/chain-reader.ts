@@ -6,7 +6,7 @@ import type { Archive } from '#backup/archive/archive.ts';
 import { lastRanges } from '#backup/archive/listing.ts';
 import { ifMissing } from '#backup/store/store.ts';
 import type { ChainId, ChainStart, Range } from '#backup/timeline/chain.ts';
-import { FrameCursor } from '#node/feed/frames.ts';
+import { FrameCursor } from '#storage/feed/frames.ts';
 import { archiveFault, cannotResume } from './errors.ts';
 import type { ArchivePosition } from './position.ts';
 

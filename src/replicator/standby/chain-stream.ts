@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Archive } from '#backup/archive/archive.ts';
 import type { Range } from '#backup/timeline/chain.ts';
-import { FrameCursor } from '#node/feed/frames.ts';
-import { FOLLOWING_LEVEL } from '#node/following/state.ts';
+import { FrameCursor } from '#storage/feed/frames.ts';
+import { FOLLOWING_LEVEL } from '#storage/following/state.ts';
 import type { ImportRecord } from '#protocol/slots/ledger.ts';
 import { FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
 import type { Problem } from '#protocol/replicator/status.ts';

@@ -1,10 +1,10 @@
 /** Sends each effect of a source shard to the target shards that it concerns. */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { SlotRange } from '#protocol/slots/descriptor.ts';
-import { TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
-import { EFFECT } from '#node/keyspace/effects/effects.ts';
-import type { EffectReader } from '#node/keyspace/effects/reader.ts';
-import { isLibraryOp } from '#node/keyspace/libraries.ts';
+import { TABLE_COUNT, tableOf } from '#storage/keyspace/databases.ts';
+import { EFFECT } from '#storage/keyspace/effects/effects.ts';
+import type { EffectReader } from '#storage/keyspace/effects/reader.ts';
+import { isLibraryOp } from '#storage/keyspace/libraries.ts';
 import { ownsAll } from '#protocol/slots/spans.ts';
 import { cannotResume } from './errors.ts';
 import type { EffectsWriter, StandbyTarget } from './ports.ts';

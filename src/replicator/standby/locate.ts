@@ -8,7 +8,7 @@ import type { Base, Chain, ChainId } from '#backup/timeline/chain.ts';
 import { chooseCluster, describeClusters } from '#backup/timeline/cluster-choice.ts';
 import { type ArchiveSummary, summaryOf } from '#backup/timeline/lineage.ts';
 import { type Coverage, coveragesOf, isAfterBase } from '#backup/timeline/windows.ts';
-import { ShardTracker } from '#node/feed/shard-tracker.ts';
+import { ShardTracker } from '#storage/feed/shard-tracker.ts';
 import type { ArchiveSourceConfig } from '#protocol/replicator/config.ts';
 import { archiveFault } from './errors.ts';
 import type { ArchivePosition } from './position.ts';

@@ -1,6 +1,6 @@
 /** Defines a position in a chain of the source's archive. It contains everything that a stream needs to resume. */
 import type { ChainId } from '#backup/timeline/chain.ts';
-import type { Positions, StreamPosition } from '#node/following/state.ts';
+import type { Positions, StreamPosition } from '#storage/following/state.ts';
 import type { SwitchoverState } from '#protocol/replicator/switchover.ts';
 import type { ShardState } from './source-shard.ts';
 

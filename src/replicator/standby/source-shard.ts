@@ -1,8 +1,8 @@
 /** Tracks the slots and open migrations of a source shard, in a form that a position can store. */
 import type { SlotRange } from '#protocol/slots/descriptor.ts';
-import type { EffectsSink } from '#node/feed/decoder.ts';
-import { KIND_MIGRATION } from '#node/feed/payload.ts';
-import { ShardTracker } from '#node/feed/shard-tracker.ts';
+import type { EffectsSink } from '#storage/feed/decoder.ts';
+import { KIND_MIGRATION } from '#storage/feed/payload.ts';
+import { ShardTracker } from '#storage/feed/shard-tracker.ts';
 import {
   decodeMigrationEntry,
   encodeMigrationEntry,

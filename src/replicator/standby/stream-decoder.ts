@@ -1,9 +1,9 @@
 /** Turns the entries of one source shard into effects for the target, and tracks the position that they reach. */
 import type { RangeHeader } from '#backup/timeline/chain.ts';
-import type { FrameCursor } from '#node/feed/frames.ts';
-import { effectsFlags, KIND_EFFECTS, LAST_PART } from '#node/feed/payload.ts';
-import { isStateOp, readStateChange, type StateChange } from '#node/following/records.ts';
-import { EffectReader } from '#node/keyspace/effects/reader.ts';
+import type { FrameCursor } from '#storage/feed/frames.ts';
+import { effectsFlags, KIND_EFFECTS, LAST_PART } from '#storage/feed/payload.ts';
+import { isStateOp, readStateChange, type StateChange } from '#storage/following/records.ts';
+import { EffectReader } from '#storage/keyspace/effects/reader.ts';
 import type { Entry } from '#protocol/log/entry.ts';
 import type { Switchover } from '#protocol/replicator/switchover.ts';
 import type { EffectRouter } from './effect-router.ts';

@@ -12,12 +12,12 @@ import {
   type Range,
 } from '#backup/timeline/chain.ts';
 import { isBoundTo } from '#backup/timeline/windows.ts';
-import { FrameCursor } from '#node/feed/frames.ts';
-import { effectsFlags, FIRST_PART, KIND_EFFECTS } from '#node/feed/payload.ts';
-import { ShardTracker } from '#node/feed/shard-tracker.ts';
-import { modeOf, readStateChange, type StateChange } from '#node/following/records.ts';
-import { EffectReader } from '#node/keyspace/effects/reader.ts';
-import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
+import { FrameCursor } from '#storage/feed/frames.ts';
+import { effectsFlags, FIRST_PART, KIND_EFFECTS } from '#storage/feed/payload.ts';
+import { ShardTracker } from '#storage/feed/shard-tracker.ts';
+import { modeOf, readStateChange, type StateChange } from '#storage/following/records.ts';
+import { EffectReader } from '#storage/keyspace/effects/reader.ts';
+import { NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
 import { archiveFault } from './errors.ts';
 import { basePositions, newestCoverage, originOf } from './locate.ts';
 import type { StandbyTarget } from './ports.ts';

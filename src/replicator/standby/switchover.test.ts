@@ -2,9 +2,9 @@
 import { describe, expect, test, vi } from 'vitest';
 import { ALL, LOWER, RecordedCluster, UPPER } from '#backup/replay/testing/recorded-cluster.ts';
 import type { RecordedShard } from '#backup/replay/testing/recorded-shard.ts';
-import { modeRecord, positionRecord } from '#node/following/records.ts';
-import { NEVER_FOLLOWED } from '#node/following/state.ts';
-import type { Library } from '#node/keyspace/libraries.ts';
+import { modeRecord, positionRecord } from '#storage/following/records.ts';
+import { NEVER_FOLLOWED } from '#storage/following/state.ts';
+import type { Library } from '#storage/keyspace/libraries.ts';
 import type { Switchover } from '#protocol/replicator/switchover.ts';
 import { CutoverChecker } from './cutover.ts';
 import { originOf } from './locate.ts';

@@ -6,9 +6,9 @@ import { clientsOf } from '#backup/job/members.ts';
 import type { Progress } from '#backup/job/progress.ts';
 import { refuseLaterLibraries, uploadContent } from '#backup/job/restore.ts';
 import type { Content } from '#backup/job/restore-source.ts';
-import { initialRecords } from '#node/following/records.ts';
-import { FOLLOWING_LEVEL, type Positions } from '#node/following/state.ts';
-import { type LibraryMap, NO_LIBRARIES } from '#node/keyspace/libraries.ts';
+import { initialRecords } from '#storage/following/records.ts';
+import { FOLLOWING_LEVEL, type Positions } from '#storage/following/state.ts';
+import { type LibraryMap, NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
 import type { ReplicatorConfig } from '#protocol/replicator/config.ts';
 import { StopFollowing } from './stop.ts';
 

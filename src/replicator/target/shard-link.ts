@@ -6,8 +6,8 @@ import type { ClusterAccess } from '#protocol/backup/task.ts';
 import { LastError } from '#backup/companion/last-error.ts';
 import { pause } from '#backup/companion/wait.ts';
 import { clientsOf } from '#backup/job/members.ts';
-import type { RefusalCode } from '#node/following/refusals.ts';
-import type { FollowingReport, StreamPosition } from '#node/following/state.ts';
+import type { RefusalCode } from '#storage/following/refusals.ts';
+import type { FollowingReport, StreamPosition } from '#storage/following/state.ts';
 
 const FIRST_RETRY_MS = 5;
 const LONGEST_RETRY_MS = 250;

@@ -1,5 +1,5 @@
 /** Defines the error that ends following permanently. The replicator retries after any other error. */
-import type { StopReason } from '#node/following/state.ts';
+import type { StopReason } from '#storage/following/state.ts';
 
 export class StopFollowing extends Error {
   override readonly name = 'StopFollowing';

@@ -3,8 +3,8 @@
  * so memory does not grow with the lag. Adding a change allocates nothing. A writer that has failed stays failed.
  */
 import { NodeClientError } from '#admin-client/errors.ts';
-import type { StreamPosition } from '#node/following/state.ts';
-import { firstCommandsOf, UnitWriter } from '#node/following/unit.ts';
+import type { StreamPosition } from '#storage/following/state.ts';
+import { firstCommandsOf, UnitWriter } from '#storage/following/unit.ts';
 import type { ShardLink } from './shard-link.ts';
 import { StopFollowing } from './stop.ts';
 

@@ -8,7 +8,7 @@ import {
   type Positions,
   type StopReason,
   type StreamPosition,
-} from '#node/following/state.ts';
+} from '#storage/following/state.ts';
 import type { Problem } from '#protocol/replicator/status.ts';
 import { ShardLink, type TargetContext } from './shard-link.ts';
 import { type DescribeCommand, type SplitOffsets, StreamWriter } from './stream-writer.ts';

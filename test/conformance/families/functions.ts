@@ -1,6 +1,6 @@
 /** Generates random FUNCTION and FCALL commands, including Lua library sources, for the conformance tests. */
 import { latin1, fromLatin1 } from '#base/bytes.ts';
-import { sealed } from '#node/rdb/testing/forms.ts';
+import { sealed } from '#storage/rdb/testing/forms.ts';
 import type { Draw, Line } from '../draw.ts';
 
 const FLAGS = ['no-writes', 'allow-oom', 'allow-stale', 'no-cluster', 'ALLOW-CROSS-SLOT-KEYS'];

@@ -2,8 +2,8 @@
  * Generates random commands that apply to keys of any type (DEL, EXPIRE, RENAME and others) for the conformance tests.
  */
 import { latin1 } from '#base/bytes.ts';
-import { payloadOf, string } from '#node/rdb/testing/forms.ts';
-import { RDB_TYPE } from '#node/rdb/value-types.ts';
+import { payloadOf, string } from '#storage/rdb/testing/forms.ts';
+import { RDB_TYPE } from '#storage/rdb/value-types.ts';
 import type { Family } from './family.ts';
 
 const CONDITIONS = ['NX', 'XX', 'GT', 'LT'];

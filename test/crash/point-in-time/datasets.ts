@@ -9,9 +9,9 @@ import { slotOfKey } from '#base/slot.ts';
 import { ReplyReader } from '#management/model/data/reply-reader.ts';
 import type { Reply } from '#management/model/data/reply.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
-import { newestCatalog } from '#node/keyspace/index-catalog.ts';
+import { newestCatalog } from '#storage/keyspace/index-catalog.ts';
 import { Catalog } from '#node/search/catalog/catalog.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
+import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import type { Command, Dataset } from './model.ts';
 
 const NO_LIMITS = { stringBytes: Infinity, values: Infinity, keptBytes: Infinity, skippedBytes: 0 };

@@ -1,16 +1,16 @@
 /** Fuzzes the snapshot reader with damaged blocks that have correct checksums. */
 import { expect, test } from 'vitest';
 import { viewOf } from '#base/copy.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
-import { BlockWriter } from '#node/snapshot/block-writer.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { BlockWriter } from '#storage/snapshot/block-writer.ts';
 import {
   BLOCK_DATA,
   BLOCK_HEAD,
   BLOCK_TRAILER,
   SnapshotCorruptError,
-} from '#node/snapshot/format.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
-import { fileOf } from '#node/snapshot/testing/file.ts';
+} from '#storage/snapshot/format.ts';
+import { SnapshotReader } from '#storage/snapshot/reader.ts';
+import { fileOf } from '#storage/snapshot/testing/file.ts';
 import { fuzz, mutated, OPTIONS, SEED } from './mutate.ts';
 import { filledEngine } from './samples.ts';
 

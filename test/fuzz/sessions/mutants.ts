@@ -2,7 +2,7 @@
 import type { Mutant, Patch } from '../../sim/mutants.ts';
 
 const NO_KEY_GUARD: Patch = {
-  file: 'src/node/keyspace/admitted-keys.ts',
+  file: 'src/storage/keyspace/admitted-keys.ts',
   find: 'if (!this.restricted) return;',
   replace: 'return;',
 };
@@ -12,7 +12,7 @@ export const FUZZ_MUTANTS: readonly Mutant[] = [
     name: 'unit-slot-trusted',
     patches: [
       {
-        file: 'src/node/keyspace/store.ts',
+        file: 'src/storage/keyspace/store.ts',
         find: 'const slot = this.prefetcher.slotOf(bytes, start, end);',
         replace:
           'const slot = this.admitted.restricted && this.admitted.slot >= 0 ? this.admitted.slot : this.prefetcher.slotOf(bytes, start, end);',

@@ -4,7 +4,7 @@
  * primary, a replica and a replay from the log.
  */
 import { invariant } from '#base/invariant.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { Member } from '#node/shard/member.ts';
 import { ask } from '../../sim/clients/ask.ts';
 import { SimCluster } from '../../sim/parts/cluster.ts';

@@ -4,7 +4,7 @@
  */
 import { latin1 } from '#base/bytes.ts';
 import type { ArgumentDoc, CommandGroup } from '#node/commands/spec.ts';
-import { prefixOf } from '#node/keyspace/databases.ts';
+import { prefixOf } from '#storage/keyspace/databases.ts';
 import type { Dice } from '../dice.ts';
 import { functionName, LIBRARY_NAMES, library, script, scriptHash } from './scripts.ts';
 import { USER_NAMES } from './users.ts';

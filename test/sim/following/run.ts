@@ -2,7 +2,7 @@
  * Runs one seed with a following shard. Replicators send stale, premature and unfit units of two streams during faults.
  * Unit n appends n to its stream's list, so each list must count up to the stream's position.
  */
-import { FollowingRefusal } from '#node/following/refusals.ts';
+import { FollowingRefusal } from '#storage/following/refusals.ts';
 import { invariant } from '#base/invariant.ts';
 import { pass } from '../clients/ask.ts';
 import { startAgain } from '../faults.ts';

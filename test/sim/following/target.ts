@@ -1,7 +1,7 @@
 /** A simulated following shard, with synchronous requests for tests. */
 import { fromLatin1 } from '#base/bytes.ts';
-import { FollowingRefusal } from '#node/following/refusals.ts';
-import { UnitWriter } from '#node/following/unit.ts';
+import { FollowingRefusal } from '#storage/following/refusals.ts';
+import { UnitWriter } from '#storage/following/unit.ts';
 import type { Operation } from '#node/shard/following/requests.ts';
 import { ask, pass } from '../clients/ask.ts';
 import type { Reply } from '../clients/client.ts';

@@ -21,7 +21,7 @@ import { Member } from '#node/shard/member.ts';
 import { TICK_MS } from '#node/shard/missed-ticks.ts';
 import type { MemberLimits } from '#node/shard/options.ts';
 import { PEER_FRAME_MESSAGE, type Peers } from '#node/shard/ports.ts';
-import type { Settings } from '#node/feed/payload.ts';
+import type { Settings } from '#storage/feed/payload.ts';
 import { Ownership } from '#node/shard/slots/ownership.ts';
 import { testPlatform } from '#node/vectors/testing/platform.ts';
 import { SimConnection } from '../clients/client.ts';

@@ -5,8 +5,8 @@ import type { Store, StoredObject } from '#backup/store/store.ts';
 import type { Range, RangeHeader } from '#backup/timeline/chain.ts';
 import { parseRangeName, rangeName, rangesFolder } from '#backup/timeline/names.ts';
 import { ByteWriter } from '#base/bytes.ts';
-import { encodeFrames, positionOf } from '#node/feed/frames.ts';
-import { encodeEffects, FIRST_PART, KIND_EFFECTS, LAST_PART } from '#node/feed/payload.ts';
+import { encodeFrames, positionOf } from '#storage/feed/frames.ts';
+import { encodeEffects, FIRST_PART, KIND_EFFECTS, LAST_PART } from '#storage/feed/payload.ts';
 import type { Entry } from '#protocol/log/entry.ts';
 
 export const ARCHIVE_ID = { cluster: 'shop', clusterId: 'id' };

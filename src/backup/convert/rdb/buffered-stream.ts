@@ -5,8 +5,8 @@
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, compareBytes } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
-import { PART } from '#node/data/stream/parts.ts';
-import { StreamWriter } from '#node/rdb/stream-writer.ts';
+import { PART } from '#storage/data/stream/parts.ts';
+import { StreamWriter } from '#storage/rdb/stream-writer.ts';
 
 const ID_BYTES = 16;
 

@@ -6,7 +6,7 @@
  * arrived.
  */
 import type { ByteRange } from '#base/byte-range.ts';
-import { Budget } from '#node/json/limits.ts';
+import { Budget } from '#storage/json/limits.ts';
 import {
   ENCODING_TIMED,
   LONGEST_BYTES,
@@ -14,16 +14,16 @@ import {
   TYPE_STREAM,
   VALUE_TYPES,
   type ValueType,
-} from '#node/keyspace/record.ts';
-import type { RecordHead, RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
-import { DamagedError, ensure } from '#node/rdb/damage.ts';
-import type { RdbInput } from '#node/rdb/input.ts';
-import { readDocument, visitPages } from '#node/rdb/modules/json-reader.ts';
-import { isUnpacked, skipElement } from '#node/rdb/loose.ts';
-import { StreamReader } from '#node/rdb/stream-reader.ts';
-import { CollectionReader } from '#node/rdb/value-reader.ts';
-import { ValueSizes } from '#node/rdb/value-size.ts';
-import { EXPIRING_HASH_TYPES, RDB_TYPE, STREAM_TYPES } from '#node/rdb/value-types.ts';
+} from '#storage/keyspace/record.ts';
+import type { RecordHead, RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
+import { DamagedError, ensure } from '#storage/rdb/damage.ts';
+import type { RdbInput } from '#storage/rdb/input.ts';
+import { readDocument, visitPages } from '#storage/rdb/modules/json-reader.ts';
+import { isUnpacked, skipElement } from '#storage/rdb/loose.ts';
+import { StreamReader } from '#storage/rdb/stream-reader.ts';
+import { CollectionReader } from '#storage/rdb/value-reader.ts';
+import { ValueSizes } from '#storage/rdb/value-size.ts';
+import { EXPIRING_HASH_TYPES, RDB_TYPE, STREAM_TYPES } from '#storage/rdb/value-types.ts';
 import { quicklistEncoding, unpackedEncoding, packedEncoding } from './encoding.ts';
 import type { Omissions } from './omissions.ts';
 

@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import { exportRdb, loadRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { fromLatin1, utf8 } from '#base/bytes.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
-import { sealed } from '#node/rdb/testing/forms.ts';
-import { RECENT_SAMPLES } from '#node/rdb/testing/recent-samples.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { sealed } from '#storage/rdb/testing/forms.ts';
+import { RECENT_SAMPLES } from '#storage/rdb/testing/recent-samples.ts';
 
 const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 const LIBRARY = "#!lua name=mylib\nredis.register_function('f', function() end)";

@@ -1,5 +1,5 @@
 /** Types that summarize an RDB file: its metadata, its content, and the data that Holdfast cannot import. */
-import type { LibraryMap } from '#node/keyspace/libraries.ts';
+import type { LibraryMap } from '#storage/keyspace/libraries.ts';
 
 export interface RdbDatabase {
   readonly number: number;

@@ -7,10 +7,10 @@ import { NULL_VISITOR } from '#backup/convert/null-visitor.ts';
 import { exportRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
-import { addEntry, makePending } from '#node/keyspace/testing/stream-model.ts';
-import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
-import { drawSamples } from '#node/rdb/testing/forms.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { addEntry, makePending } from '#storage/keyspace/testing/stream-model.ts';
+import type { RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
+import { drawSamples } from '#storage/rdb/testing/forms.ts';
 import { RdbCorruptError } from './corrupt-error.ts';
 import { RdbReader } from './reader.ts';
 

@@ -9,8 +9,8 @@
 import { NULL_VISITOR } from '#backup/convert/null-visitor.ts';
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
-import { DATABASE_COUNT, clientNameOf, TABLE_COUNT, tableOf } from '#node/keyspace/databases.ts';
-import { xxh32 } from '#node/snapshot/checksum.ts';
+import { DATABASE_COUNT, clientNameOf, TABLE_COUNT, tableOf } from '#storage/keyspace/databases.ts';
+import { xxh32 } from '#storage/snapshot/checksum.ts';
 import type { PartSource } from './export-plan.ts';
 import { readRdb } from './rdb.ts';
 

@@ -2,17 +2,17 @@
  * Determines the encoding that OBJECT ENCODING would report for a collection after Redis 7.2 loaded it from an RDB
  * file.
  */
-import { EMPTY_LISTPACK_BYTES, listpackEntryBytes } from '#node/data/list/listpack-bytes.ts';
+import { EMPTY_LISTPACK_BYTES, listpackEntryBytes } from '#storage/data/list/listpack-bytes.ts';
 import {
   defaultLimits,
   listEncodingAfterGrowing,
   setEncodingAfterAdd,
-} from '#node/keyspace/encodings.ts';
-import { ENCODING_LARGE, ENCODING_LISTPACK_SET, ENCODING_SMALL } from '#node/keyspace/record.ts';
-import type { RdbInput } from '#node/rdb/input.ts';
-import { skipElement } from '#node/rdb/loose.ts';
-import { Piece } from '#node/rdb/piece.ts';
-import { EXPIRING_HASH_TYPES, RDB_TYPE } from '#node/rdb/value-types.ts';
+} from '#storage/keyspace/encodings.ts';
+import { ENCODING_LARGE, ENCODING_LISTPACK_SET, ENCODING_SMALL } from '#storage/keyspace/record.ts';
+import type { RdbInput } from '#storage/rdb/input.ts';
+import { skipElement } from '#storage/rdb/loose.ts';
+import { Piece } from '#storage/rdb/piece.ts';
+import { EXPIRING_HASH_TYPES, RDB_TYPE } from '#storage/rdb/value-types.ts';
 
 const LIMITS = defaultLimits();
 /** A list with more elements than this is never a listpack. */

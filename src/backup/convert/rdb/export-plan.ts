@@ -3,7 +3,7 @@
  * plan: the backup store needs the exact file size in advance, and the file's header summarizes all parts. The second
  * pass writes the file.
  */
-import type { LibraryMap } from '#node/keyspace/libraries.ts';
+import type { LibraryMap } from '#storage/keyspace/libraries.ts';
 import type { RdbDatabase } from './content.ts';
 
 /** Opens a backup part, which is a snapshot file, for reading from the start. */
@@ -28,6 +28,6 @@ export interface RdbPlan {
   readonly libraries: LibraryMap;
   /** The number of hashes that lose field expiry times because the RDB version cannot store them. */
   readonly hashesWithoutTimes: number;
-  /** Maps each storage index to the database number that clients see (`#node/keyspace/databases.ts`). */
+  /** Maps each storage index to the database number that clients see (`#storage/keyspace/databases.ts`). */
   readonly databaseIn: readonly number[];
 }

@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import { loadRdb, rdbOf } from '#backup/convert/testing/rdb-file.ts';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
-import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
-import { RandomChanges } from '#node/keyspace/testing/random-changes.ts';
-import { addEntry, idAt } from '#node/keyspace/testing/stream-model.ts';
-import { FileMaker, fileOf, HEAD } from '#node/snapshot/testing/file.ts';
+import { NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { RandomChanges } from '#storage/keyspace/testing/random-changes.ts';
+import { addEntry, idAt } from '#storage/keyspace/testing/stream-model.ts';
+import { FileMaker, fileOf, HEAD } from '#storage/snapshot/testing/file.ts';
 
 const NEW_HEAD = { ...HEAD, formatLevel: 3, libraries: NO_LIBRARIES };
 

@@ -2,10 +2,10 @@
  * Exports a backup as an RDB file in two passes: one computes the size and header, and one writes (see export-plan.ts).
  */
 import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
-import type { Library } from '#node/keyspace/libraries.ts';
-import { Crc64 } from '#node/rdb/crc64.ts';
-import { writeLength } from '#node/rdb/lengths.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
+import type { Library } from '#storage/keyspace/libraries.ts';
+import { Crc64 } from '#storage/rdb/crc64.ts';
+import { writeLength } from '#storage/rdb/lengths.ts';
+import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import type { ExportedPart, RdbPlan, RdbVersion } from './export-plan.ts';
 import { OPCODE } from './opcodes.ts';
 import { RdbRecordWriter } from './record-writer.ts';

@@ -6,10 +6,10 @@
 import { MemoryEstimate } from '#backup/convert/memory-estimate.ts';
 import { Resharder } from '#backup/convert/reshard.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import type { LibraryMap } from '#node/keyspace/libraries.ts';
-import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
-import { JSON_LEVEL } from '#node/keyspace/record.ts';
-import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
+import type { LibraryMap } from '#storage/keyspace/libraries.ts';
+import { NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
+import { JSON_LEVEL } from '#storage/keyspace/record.ts';
+import type { RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
 import type { RdbContent } from './content.ts';
 import type { PartSource } from './export-plan.ts';
 import { RdbReader } from './reader.ts';

@@ -4,8 +4,8 @@
  * Invariant: the buffer grows only with received bytes, never because of a length declared in the file.
  */
 import { discardLarge } from '#base/bytes.ts';
-import { Crc64 } from '#node/rdb/crc64.ts';
-import { RdbInput } from '#node/rdb/input.ts';
+import { Crc64 } from '#storage/rdb/crc64.ts';
+import { RdbInput } from '#storage/rdb/input.ts';
 
 const MIN_BYTES = 256 * 1024;
 /** A buffer larger than this is released once the large value that needed it has been read. */

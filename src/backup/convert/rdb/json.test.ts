@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import { exportRdb, loadRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
-import { parsePath } from '#node/json/path/parser.ts';
-import { mutate } from '#node/json/testing/random-json.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { jsonType } from '#node/keyspace/types/json/declaration.ts';
-import { load } from '#node/snapshot/testing/file.ts';
+import { parsePath } from '#storage/json/path/parser.ts';
+import { mutate } from '#storage/json/testing/random-json.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import { jsonType } from '#storage/keyspace/types/json/declaration.ts';
+import { load } from '#storage/snapshot/testing/file.ts';
 import { RdbCorruptError } from './corrupt-error.ts';
 import { importRdb, planImport } from './import.ts';
 

@@ -2,7 +2,7 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
 import { quote } from '#base/printable.ts';
-import { clientNameStart } from '#node/keyspace/databases.ts';
+import { clientNameStart } from '#storage/keyspace/databases.ts';
 
 const DESCRIPTIONS = {
   producers: 'the deduplication state of XADD IDMP',

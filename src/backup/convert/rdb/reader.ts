@@ -13,32 +13,32 @@ import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, latin1, text } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { readLibraryName } from '#node/commands/scripting/library-text.ts';
-import { DATABASE_COUNT, hasPrefix, PREFIXES } from '#node/keyspace/databases.ts';
-import type { Library, LibraryMap } from '#node/keyspace/libraries.ts';
-import { STRING_AUTO, TIME_MODULUS, TYPE_STRING } from '#node/keyspace/record.ts';
-import type { RecordVisitor } from '#node/keyspace/transfer/record-visitor.ts';
+import { DATABASE_COUNT, hasPrefix, PREFIXES } from '#storage/keyspace/databases.ts';
+import type { Library, LibraryMap } from '#storage/keyspace/libraries.ts';
+import { STRING_AUTO, TIME_MODULUS, TYPE_STRING } from '#storage/keyspace/record.ts';
+import type { RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
 import {
   DamagedError,
   EndOfInputError,
   ensure,
   TooLargeError,
   UnsupportedValueError,
-} from '#node/rdb/damage.ts';
+} from '#storage/rdb/damage.ts';
 import {
   describeUnsupported,
   describeVersion,
   isNewer,
   isValkey,
   typeOf,
-} from '#node/rdb/dialect.ts';
+} from '#storage/rdb/dialect.ts';
 import {
   JSON_MODULE,
   readModuleType,
   skipKeyMetadata,
   skipModuleItem,
-} from '#node/rdb/modules/framing.ts';
-import { Piece } from '#node/rdb/piece.ts';
-import { RDB_TYPE } from '#node/rdb/value-types.ts';
+} from '#storage/rdb/modules/framing.ts';
+import { Piece } from '#storage/rdb/piece.ts';
+import { RDB_TYPE } from '#storage/rdb/value-types.ts';
 import { AofError } from './aof-error.ts';
 import { type MutableRecordHead, RdbCollections } from './collections.ts';
 import type { ModuleData, RdbContent, RdbDatabase } from './content.ts';

@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import { type NewShard, Resharder } from '#backup/convert/reshard.ts';
 import { exportRdb, loadRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { Prng } from '#base/prng.ts';
-import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
-import { RandomChanges } from '#node/keyspace/testing/random-changes.ts';
-import { drawSamples } from '#node/rdb/testing/forms.ts';
-import { load } from '#node/snapshot/testing/file.ts';
+import { NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { RandomChanges } from '#storage/keyspace/testing/random-changes.ts';
+import { drawSamples } from '#storage/rdb/testing/forms.ts';
+import { load } from '#storage/snapshot/testing/file.ts';
 import { importRdb, planImport } from './import.ts';
 import { RdbReader } from './reader.ts';
 

@@ -3,8 +3,8 @@
  * always include the aliases, which no command lists.
  */
 import { latin1 } from '#base/bytes.ts';
-import type { RdbInput } from '#node/rdb/input.ts';
-import { Piece } from '#node/rdb/piece.ts';
+import type { RdbInput } from '#storage/rdb/input.ts';
+import { Piece } from '#storage/rdb/piece.ts';
 
 export const REDISEARCH_INDEXES = 'ft_index0';
 /** The auxiliary records of these module types hold only indexes and spelling dictionaries. */

@@ -6,14 +6,14 @@ import { OPCODE } from '#backup/convert/rdb/opcodes.ts';
 import { RdbReader, type RdbTarget } from '#backup/convert/rdb/reader.ts';
 import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { LibraryMap } from '#node/keyspace/libraries.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
-import { isValkey } from '#node/rdb/dialect.ts';
-import { writeInteger64, writeLength } from '#node/rdb/lengths.ts';
-import type { Sample } from '#node/rdb/testing/forms.ts';
-import { sealed } from '#node/rdb/testing/forms.ts';
-import { fileOf, HEAD } from '#node/snapshot/testing/file.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import type { LibraryMap } from '#storage/keyspace/libraries.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { isValkey } from '#storage/rdb/dialect.ts';
+import { writeInteger64, writeLength } from '#storage/rdb/lengths.ts';
+import type { Sample } from '#storage/rdb/testing/forms.ts';
+import { sealed } from '#storage/rdb/testing/forms.ts';
+import { fileOf, HEAD } from '#storage/snapshot/testing/file.ts';
 
 /** The size of the version and checksum that follow the value in a DUMP payload. */
 const VERSION_AND_CHECKSUM = 10;

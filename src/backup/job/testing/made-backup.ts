@@ -11,10 +11,10 @@ import {
 import { manifestName, partName } from '#protocol/backup/names.ts';
 import type { Access, Report, Task } from '#protocol/backup/task.ts';
 import { run } from '#backup/job/run-task.ts';
-import { CATALOG_LEVEL } from '#node/keyspace/index-catalog.ts';
-import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
-import { fileOf, HEAD, load } from '#node/snapshot/testing/file.ts';
+import { CATALOG_LEVEL } from '#storage/keyspace/index-catalog.ts';
+import { NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { fileOf, HEAD, load } from '#storage/snapshot/testing/file.ts';
 
 const SLOTS: readonly (readonly SlotRange[])[] = [[[0, 8191]], [[8192, 16383]]];
 /** One hash tag for each of these slot ranges. */

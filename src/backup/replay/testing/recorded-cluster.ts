@@ -19,12 +19,12 @@ import { openStore } from '#backup/store/open.ts';
 import { chainEndingAt, highestNumbers } from '#backup/timeline/chain.ts';
 import { baseName } from '#backup/timeline/names.ts';
 import { latin1 } from '#base/bytes.ts';
-import { encodeFrames } from '#node/feed/frames.ts';
-import { ORIGIN } from '#node/feed/position.ts';
-import type { Driver } from '#node/keyspace/testing/driver.ts';
-import type { OpReader } from '#node/snapshot/op-reader.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
-import { load } from '#node/snapshot/testing/file.ts';
+import { encodeFrames } from '#storage/feed/frames.ts';
+import { ORIGIN } from '#storage/feed/position.ts';
+import type { Driver } from '#storage/keyspace/testing/driver.ts';
+import type { OpReader } from '#storage/snapshot/op-reader.ts';
+import { SnapshotReader } from '#storage/snapshot/reader.ts';
+import { load } from '#storage/snapshot/testing/file.ts';
 import { RecordedShard } from './recorded-shard.ts';
 
 export const ALL: SlotRange = [0, 16383];

@@ -15,16 +15,16 @@ import {
   KIND_MIGRATION_PIECE,
   KIND_OWNERSHIP,
   LAST_PART,
-} from '#node/feed/payload.ts';
-import { ShardTracker } from '#node/feed/shard-tracker.ts';
-import { modeRecord, positionRecord } from '#node/following/records.ts';
-import { NEVER_FOLLOWED } from '#node/following/state.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
+} from '#storage/feed/payload.ts';
+import { ShardTracker } from '#storage/feed/shard-tracker.ts';
+import { modeRecord, positionRecord } from '#storage/following/records.ts';
+import { NEVER_FOLLOWED } from '#storage/following/state.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { encodeMigrationEntry, encodePiece, type MigrationEntry } from '#protocol/slots/entries.ts';
 import { epochOf } from '#protocol/slots/spans.ts';
 import type { Entry } from '#protocol/log/entry.ts';
-import type { SnapshotHead } from '#node/snapshot/format.ts';
-import { HEAD } from '#node/snapshot/testing/file.ts';
+import type { SnapshotHead } from '#storage/snapshot/format.ts';
+import { HEAD } from '#storage/snapshot/testing/file.ts';
 
 export class RecordedShard {
   readonly driver = new Driver('primary');

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ByteReader } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
-import { EFFECT } from '#node/keyspace/effects/effects.ts';
+import { EFFECT } from '#storage/keyspace/effects/effects.ts';
 
 test('SETBIT logs only the changed byte, and nothing if the bit is unchanged', () => {
   const engine = new Engine();

@@ -3,11 +3,11 @@ import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { engineOf } from '#node/commands/server/version.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
-import { addLabels, registerLabelsType } from '#node/keyspace/testing/example-type.ts';
-import { addEntry, idAt, makePending } from '#node/keyspace/testing/stream-model.ts';
-import { drawSamples, payloadOf, sealed, string } from '#node/rdb/testing/forms.ts';
-import { RECENT_SAMPLES } from '#node/rdb/testing/recent-samples.ts';
-import { RDB_TYPE } from '#node/rdb/value-types.ts';
+import { addLabels, registerLabelsType } from '#storage/keyspace/testing/example-type.ts';
+import { addEntry, idAt, makePending } from '#storage/keyspace/testing/stream-model.ts';
+import { drawSamples, payloadOf, sealed, string } from '#storage/rdb/testing/forms.ts';
+import { RECENT_SAMPLES } from '#storage/rdb/testing/recent-samples.ts';
+import { RDB_TYPE } from '#storage/rdb/value-types.ts';
 
 /** The DUMP payload that Redis 3 returns after `SET k v`. */
 const OLD = fromLatin1('\x00\x01v\x06\x00\x07\xe5\xa62\xecm\xb6]');

@@ -1,10 +1,10 @@
 /** Implements DUMP, which serializes a value in RDB format so that RESTORE can load it on Holdfast, Redis or Valkey. */
 import { ByteWriter } from '#base/bytes.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { JsonError } from '#node/json/errors.ts';
-import { ExpiringHashWriter } from '#node/rdb/expiring-hash-writer.ts';
-import { WRITTEN_RDB_TYPES } from '#node/rdb/value-types.ts';
-import { ValueWriter } from '#node/rdb/value-writer.ts';
+import { JsonError } from '#storage/json/errors.ts';
+import { ExpiringHashWriter } from '#storage/rdb/expiring-hash-writer.ts';
+import { WRITTEN_RDB_TYPES } from '#storage/rdb/value-types.ts';
+import { ValueWriter } from '#storage/rdb/value-writer.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 const payload = new ByteWriter();

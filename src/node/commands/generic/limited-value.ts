@@ -5,10 +5,10 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import { effectBytesOf, writeRefusal } from '#node/commands/memory-limits.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import type { NewValue } from '#node/keyspace/new-value.ts';
-import { JSON_LEVEL, JSON_TYPE_NAME, type TypeName } from '#node/keyspace/record.ts';
-import { TooLargeError } from '#node/rdb/damage.ts';
-import type { ValueVisitor } from '#node/rdb/value-reader.ts';
+import type { NewValue } from '#storage/keyspace/new-value.ts';
+import { JSON_LEVEL, JSON_TYPE_NAME, type TypeName } from '#storage/keyspace/record.ts';
+import { TooLargeError } from '#storage/rdb/damage.ts';
+import type { ValueVisitor } from '#storage/rdb/value-reader.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 /** If the value exceeds the budget or the format level, a method sets {@link refusal} and throws a TooLargeError. */

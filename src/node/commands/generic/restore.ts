@@ -1,8 +1,8 @@
 /** Implements RESTORE, which creates a key from a DUMP payload of Holdfast, Redis or Valkey. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { DamagedError, TooLargeError, UnsupportedValueError } from '#node/rdb/damage.ts';
-import { isPayload, readPayload } from '#node/rdb/payload.ts';
+import { DamagedError, TooLargeError, UnsupportedValueError } from '#storage/rdb/damage.ts';
+import { isPayload, readPayload } from '#storage/rdb/payload.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { LimitedValue } from './limited-value.ts';
 

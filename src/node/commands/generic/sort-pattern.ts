@@ -7,7 +7,7 @@ import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { hasPrefix, PREFIXES } from '#node/keyspace/databases.ts';
+import { hasPrefix, PREFIXES } from '#storage/keyspace/databases.ts';
 
 const STAR = 0x2a;
 const HASH_SIGN = 0x23;

@@ -7,7 +7,7 @@ import { raiseStored } from '#node/commands/notify.ts';
 import { MemberBuffer } from '#node/commands/set/member-buffer.ts';
 import { findSortedSet } from '#node/commands/sorted-set/find-sorted-set.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import type { KeyEvent } from '#node/keyspace/key-events.ts';
+import type { KeyEvent } from '#storage/keyspace/key-events.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { distanceWithin } from './distance.ts';
 import { replyDistance, replyPosition } from './position-arguments.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { CommandIndex } from '#node/commands/command-index.ts';
 import { admittedCommands } from '#node/commands/table.ts';
-import { Keyspace } from '#node/keyspace/keyspace.ts';
+import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { OPEN_USER, type TestClient, TestHost } from '#node/session/testing/host.ts';
 
 const index = new CommandIndex(admittedCommands(true, '7.3'));

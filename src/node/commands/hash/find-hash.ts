@@ -2,7 +2,7 @@
 import { mayWrite } from '#node/commands/memory-limits.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
 import { sizeOfFound } from '#node/commands/value-size.ts';
-import { FIELD_PREFIX_BYTES } from '#node/keyspace/record.ts';
+import { FIELD_PREFIX_BYTES } from '#storage/keyspace/record.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 /** Looks up the hash named by argument 1. Writes an error and returns 'refused' if the key has another type. */

@@ -11,7 +11,7 @@ import {
   LONG_DOUBLE_ZERO,
   type LongDouble,
   parseLongDouble,
-} from '#node/data/long-double.ts';
+} from '#storage/data/long-double.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findField, findHash, setFieldTo } from './find-hash.ts';
 

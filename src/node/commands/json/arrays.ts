@@ -1,10 +1,10 @@
 /** Implements the JSON commands for arrays. A negative index counts from the end. */
-import { compareNodes } from '#node/json/document/compare.ts';
-import { nodeOfText } from '#node/json/document/document.ts';
-import { JSON_ERRORS, JsonError } from '#node/json/errors.ts';
-import type { JsonValue } from '#node/json/text/compact.ts';
-import { TextOutput } from '#node/json/text/output.ts';
-import { COMMA } from '#node/json/text/scan.ts';
+import { compareNodes } from '#storage/json/document/compare.ts';
+import { nodeOfText } from '#storage/json/document/document.ts';
+import { JSON_ERRORS, JsonError } from '#storage/json/errors.ts';
+import type { JsonValue } from '#storage/json/text/compact.ts';
+import { TextOutput } from '#storage/json/text/output.ts';
+import { COMMA } from '#storage/json/text/scan.ts';
 import type { JsonCall } from './call.ts';
 import { jsonCommand, KEY, OPTIONAL_PATH, PATH, VALUE, VALUES } from './command.ts';
 import { readMatches, updateMatches } from './matches.ts';

@@ -1,9 +1,9 @@
 /** Refuses changes to a document that a search index would read as a malformed vector. */
-import type { JsonDocument } from '#node/json/document/document.ts';
-import { JsonError } from '#node/json/errors.ts';
-import { selectFirst } from '#node/json/path/select.ts';
-import { readNumbers } from '#node/json/readers.ts';
-import { COMMA } from '#node/json/text/scan.ts';
+import type { JsonDocument } from '#storage/json/document/document.ts';
+import { JsonError } from '#storage/json/errors.ts';
+import { selectFirst } from '#storage/json/path/select.ts';
+import { readNumbers } from '#storage/json/readers.ts';
+import { COMMA } from '#storage/json/text/scan.ts';
 import type { VectorRule } from '#node/search/catalog/vector-rules.ts';
 import { isFiniteVector } from '#node/search/documents/document-reader.ts';
 import type { JsonCall } from './call.ts';

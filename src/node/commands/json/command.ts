@@ -6,8 +6,8 @@ import type {
   CommandSpec,
   KeySpec,
 } from '#node/commands/spec.ts';
-import { JsonError } from '#node/json/errors.ts';
-import { JSON_LEVEL } from '#node/keyspace/record.ts';
+import { JsonError } from '#storage/json/errors.ts';
+import { JSON_LEVEL } from '#storage/keyspace/record.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { JsonCall } from './call.ts';
 

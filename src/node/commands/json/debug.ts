@@ -1,7 +1,7 @@
 /** Implements JSON.DEBUG, which measures documents. */
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandSpec } from '#node/commands/spec.ts';
-import { isContainer, type JsonNode } from '#node/json/document/document.ts';
+import { isContainer, type JsonNode } from '#storage/json/document/document.ts';
 import type { JsonCall } from './call.ts';
 import { jsonCommand, KEY, OPTIONAL_PATH, SINCE } from './command.ts';
 import { readMatches } from './matches.ts';

@@ -2,12 +2,12 @@
 import { raise } from '#node/commands/notify.ts';
 import { replyDialect } from '#node/commands/reply-dialect.ts';
 import type { CommandSpec } from '#node/commands/spec.ts';
-import { bytesOf } from '#node/json/buffers.ts';
-import { compareNodes } from '#node/json/document/compare.ts';
-import { type JsonNode, nodeOfText } from '#node/json/document/document.ts';
-import { Edit } from '#node/json/document/edit.ts';
-import { selectDistinct, withoutDescendants } from '#node/json/path/select.ts';
-import type { Kind } from '#node/json/text/scan.ts';
+import { bytesOf } from '#storage/json/buffers.ts';
+import { compareNodes } from '#storage/json/document/compare.ts';
+import { type JsonNode, nodeOfText } from '#storage/json/document/document.ts';
+import { Edit } from '#storage/json/document/edit.ts';
+import { selectDistinct, withoutDescendants } from '#storage/json/path/select.ts';
+import type { Kind } from '#storage/json/text/scan.ts';
 import type { JsonCall } from './call.ts';
 import { jsonCommand, KEY, OPTIONAL_PATH } from './command.ts';
 

@@ -1,14 +1,14 @@
 /** Implements JSON.GET and JSON.MGET, which return parts of documents as JSON text. */
-import type { JsonDocument } from '#node/json/document/document.ts';
-import { JSON_ERRORS, JsonError } from '#node/json/errors.ts';
-import { checkPathLength } from '#node/json/path/parser.ts';
-import type { Path } from '#node/json/path/syntax.ts';
-import { bytesOf, NO_BYTES } from '#node/json/buffers.ts';
-import { type Layout, writeIndented } from '#node/json/text/indent.ts';
-import type { TextOutput } from '#node/json/text/output.ts';
-import { CLOSE_OBJECT, COLON, COMMA, OPEN_OBJECT } from '#node/json/text/scan.ts';
-import { quote } from '#node/json/text/strings.ts';
-import { JSON_TYPE_NAME } from '#node/keyspace/record.ts';
+import type { JsonDocument } from '#storage/json/document/document.ts';
+import { JSON_ERRORS, JsonError } from '#storage/json/errors.ts';
+import { checkPathLength } from '#storage/json/path/parser.ts';
+import type { Path } from '#storage/json/path/syntax.ts';
+import { bytesOf, NO_BYTES } from '#storage/json/buffers.ts';
+import { type Layout, writeIndented } from '#storage/json/text/indent.ts';
+import type { TextOutput } from '#storage/json/text/output.ts';
+import { CLOSE_OBJECT, COLON, COMMA, OPEN_OBJECT } from '#storage/json/text/scan.ts';
+import { quote } from '#storage/json/text/strings.ts';
+import { JSON_TYPE_NAME } from '#storage/keyspace/record.ts';
 import type { JsonCall } from './call.ts';
 import { jsonCommand, KEY, PATH } from './command.ts';
 import { writeMatches } from './matches.ts';

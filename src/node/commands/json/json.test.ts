@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
-import { parseEventClasses } from '#node/keyspace/key-events.ts';
+import { parseEventClasses } from '#storage/keyspace/key-events.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { TestHost } from '#node/session/testing/host.ts';
 

@@ -3,14 +3,14 @@
  * match has the wrong type. For a legacy path, the reply is the first result of a read or the last result of a write,
  * and it is an error if there is no result.
  */
-import type { JsonDocument, JsonNode } from '#node/json/document/document.ts';
-import { Edit } from '#node/json/document/edit.ts';
-import { JSON_ERRORS, JsonError } from '#node/json/errors.ts';
-import { everyMatch, selectAll, selectDistinct, selectFirst } from '#node/json/path/select.ts';
-import type { Path } from '#node/json/path/syntax.ts';
-import type { TextOutput } from '#node/json/text/output.ts';
-import { CLOSE_ARRAY, COMMA, type Kind, OPEN_ARRAY } from '#node/json/text/scan.ts';
-import type { KeyEvent } from '#node/keyspace/key-events.ts';
+import type { JsonDocument, JsonNode } from '#storage/json/document/document.ts';
+import { Edit } from '#storage/json/document/edit.ts';
+import { JSON_ERRORS, JsonError } from '#storage/json/errors.ts';
+import { everyMatch, selectAll, selectDistinct, selectFirst } from '#storage/json/path/select.ts';
+import type { Path } from '#storage/json/path/syntax.ts';
+import type { TextOutput } from '#storage/json/text/output.ts';
+import { CLOSE_ARRAY, COMMA, type Kind, OPEN_ARRAY } from '#storage/json/text/scan.ts';
+import type { KeyEvent } from '#storage/keyspace/key-events.ts';
 import type { JsonCall } from './call.ts';
 
 /** Returns the matches of this kind for a legacy path. There is at least one. */

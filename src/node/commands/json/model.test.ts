@@ -4,20 +4,20 @@ import { ByteWriter, text, utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { Engine } from '#node/commands/testing/engine.ts';
-import { HEADER_PAGE, readHeader } from '#node/json/document/pages.ts';
-import { parsePath } from '#node/json/path/parser.ts';
+import { HEADER_PAGE, readHeader } from '#storage/json/document/pages.ts';
+import { parsePath } from '#storage/json/path/parser.ts';
 import {
   isObject,
   type Json,
   type JsonObject,
   pick,
   randomJson,
-} from '#node/json/testing/random-json.ts';
-import { type Match, randomPath } from '#node/json/testing/random-path.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
-import { jsonType } from '#node/keyspace/types/json/declaration.ts';
-import { FileMaker, load } from '#node/snapshot/testing/file.ts';
+} from '#storage/json/testing/random-json.ts';
+import { type Match, randomPath } from '#storage/json/testing/random-path.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { jsonType } from '#storage/keyspace/types/json/declaration.ts';
+import { FileMaker, load } from '#storage/snapshot/testing/file.ts';
 
 const KEY = utf8('k');
 const REMOVED = 'removed by the model';

@@ -1,15 +1,15 @@
 /** Implements the JSON commands for numbers, strings and booleans. */
 import { latin1 } from '#base/bytes.ts';
 import { replyDialect } from '#node/commands/reply-dialect.ts';
-import { bytesOf } from '#node/json/buffers.ts';
-import type { JsonNode } from '#node/json/document/document.ts';
-import { Edit } from '#node/json/document/edit.ts';
-import { JSON_ERRORS, JsonError } from '#node/json/errors.ts';
-import { selectDistinct } from '#node/json/path/select.ts';
-import { compute, type Operation, parseNumber } from '#node/json/text/numbers.ts';
-import { kindOf } from '#node/json/text/scan.ts';
-import { unquote } from '#node/json/text/strings.ts';
-import type { KeyEvent } from '#node/keyspace/key-events.ts';
+import { bytesOf } from '#storage/json/buffers.ts';
+import type { JsonNode } from '#storage/json/document/document.ts';
+import { Edit } from '#storage/json/document/edit.ts';
+import { JSON_ERRORS, JsonError } from '#storage/json/errors.ts';
+import { selectDistinct } from '#storage/json/path/select.ts';
+import { compute, type Operation, parseNumber } from '#storage/json/text/numbers.ts';
+import { kindOf } from '#storage/json/text/scan.ts';
+import { unquote } from '#storage/json/text/strings.ts';
+import type { KeyEvent } from '#storage/keyspace/key-events.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { JsonCall } from './call.ts';
 import { jsonCommand, KEY, OPTIONAL_PATH, PATH, VALUE } from './command.ts';

@@ -1,27 +1,27 @@
 /** Implements JSON.SET, JSON.MSET and JSON.MERGE, the commands that can create documents and members. */
-import { concat } from '#node/json/buffers.ts';
+import { concat } from '#storage/json/buffers.ts';
 import {
   JsonDocument,
   type JsonNode,
   nodeOfText,
   ownPageOf,
-} from '#node/json/document/document.ts';
-import { Edit } from '#node/json/document/edit.ts';
-import { merge, withoutNullMembers } from '#node/json/document/merge.ts';
-import { PAGE_BYTES, PageOverlay } from '#node/json/document/pages.ts';
-import { createDocument } from '#node/json/document/splitter.ts';
-import { JSON_ERRORS, JsonError } from '#node/json/errors.ts';
-import { checkLimit, MAX_MATCHES } from '#node/json/limits.ts';
+} from '#storage/json/document/document.ts';
+import { Edit } from '#storage/json/document/edit.ts';
+import { merge, withoutNullMembers } from '#storage/json/document/merge.ts';
+import { PAGE_BYTES, PageOverlay } from '#storage/json/document/pages.ts';
+import { createDocument } from '#storage/json/document/splitter.ts';
+import { JSON_ERRORS, JsonError } from '#storage/json/errors.ts';
+import { checkLimit, MAX_MATCHES } from '#storage/json/limits.ts';
 import {
   coveredBy,
   selectDistinct,
   selectFirst,
   withoutDescendants,
-} from '#node/json/path/select.ts';
-import type { Path, Selector } from '#node/json/path/syntax.ts';
-import type { JsonValue } from '#node/json/text/compact.ts';
-import { COLON } from '#node/json/text/scan.ts';
-import type { KeyEvent } from '#node/keyspace/key-events.ts';
+} from '#storage/json/path/select.ts';
+import type { Path, Selector } from '#storage/json/path/syntax.ts';
+import type { JsonValue } from '#storage/json/text/compact.ts';
+import { COLON } from '#storage/json/text/scan.ts';
+import type { KeyEvent } from '#storage/keyspace/key-events.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { Change, JsonCall } from './call.ts';
 import { checkVectors } from './check-vectors.ts';

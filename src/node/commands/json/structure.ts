@@ -1,11 +1,11 @@
 /** Implements the commands that describe values: JSON.TYPE, JSON.OBJLEN, JSON.OBJKEYS and JSON.RESP. */
 import { latin1 } from '#base/bytes.ts';
 import { replyDialect } from '#node/commands/reply-dialect.ts';
-import { isContainer, type JsonNode, nameOf } from '#node/json/document/document.ts';
-import { VISIT_COST } from '#node/json/limits.ts';
-import { selectAll } from '#node/json/path/select.ts';
-import { parseNumber } from '#node/json/text/numbers.ts';
-import { unquote } from '#node/json/text/strings.ts';
+import { isContainer, type JsonNode, nameOf } from '#storage/json/document/document.ts';
+import { VISIT_COST } from '#storage/json/limits.ts';
+import { selectAll } from '#storage/json/path/select.ts';
+import { parseNumber } from '#storage/json/text/numbers.ts';
+import { unquote } from '#storage/json/text/strings.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { JsonCall } from './call.ts';
 import { jsonCommand, KEY, OPTIONAL_PATH } from './command.ts';

@@ -1,9 +1,9 @@
 /** Implements FUNCTION DUMP and FUNCTION RESTORE, which export and import all libraries in the Redis payload format. */
 import { ByteWriter } from '#base/bytes.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { DamagedError, TooLargeError } from '#node/rdb/damage.ts';
-import { readFunctionPayload, writeFunctionPayload } from '#node/rdb/function-payload.ts';
-import { isPayload } from '#node/rdb/payload.ts';
+import { DamagedError, TooLargeError } from '#storage/rdb/damage.ts';
+import { readFunctionPayload, writeFunctionPayload } from '#storage/rdb/function-payload.ts';
+import { isPayload } from '#storage/rdb/payload.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { LoadPolicy } from './functions-port.ts';
 

@@ -1,7 +1,7 @@
 /** Tests that the FUNCTION subcommands return the same replies as redis-server. */
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
-import { sealed } from '#node/rdb/testing/forms.ts';
+import { sealed } from '#storage/rdb/testing/forms.ts';
 import { type TestClient, TestHost } from '#node/session/testing/host.ts';
 
 function library(name: string, ...functions: readonly string[]): string {

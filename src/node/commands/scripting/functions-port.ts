@@ -1,6 +1,6 @@
 /** The interface through which commands load and call function libraries. `#node/session` implements it. */
 import type { CommandContext } from '#node/commands/spec.ts';
-import type { Library } from '#node/keyspace/libraries.ts';
+import type { Library } from '#storage/keyspace/libraries.ts';
 import type { LuaFunction } from '#node/lua/engine.ts';
 import type { KillOutcome, RunningScript } from './scripts-port.ts';
 

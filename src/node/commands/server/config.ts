@@ -8,7 +8,7 @@ import { globMatches } from '#base/glob.ts';
 import { helpOf } from '#node/commands/help.ts';
 import type { NodePort } from '#node/commands/node-port.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { parseEventClasses } from '#node/keyspace/key-events.ts';
+import { parseEventClasses } from '#storage/keyspace/key-events.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { type EffectiveSetting, effectiveSettings } from './effective-settings.ts';
 import type { ServerSettings } from './settings.ts';

@@ -1,5 +1,5 @@
 /** Types for the data behind INFO. The member collects it, and `info-sections.ts` converts it to Redis fields. */
-import type { DatabaseStats } from '#node/keyspace/keyspace.ts';
+import type { DatabaseStats } from '#storage/keyspace/keyspace.ts';
 import type { SearchTotals } from '#node/search/distributed/service.ts';
 import type { EngineIdentity } from './version.ts';
 

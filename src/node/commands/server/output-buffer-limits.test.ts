@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Keyspace } from '#node/keyspace/keyspace.ts';
+import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { ServerSettings } from './settings.ts';
 
 const NAME = 'client-output-buffer-limit';

@@ -4,10 +4,10 @@
  * stored, so that test suites written for Redis can set them. Encoding thresholds are copied to `Keyspace.limits`, and
  * other settings are passed to their consumers when they change. Unknown names are stored unchanged.
  */
-import type { EncodingLimits } from '#node/keyspace/encodings.ts';
-import { formatEventClasses, parseEventClasses } from '#node/keyspace/key-events.ts';
-import { EVICTION_POLICIES } from '#node/keyspace/memory/eviction.ts';
-import { LONGEST_BYTES } from '#node/keyspace/record.ts';
+import type { EncodingLimits } from '#storage/keyspace/encodings.ts';
+import { formatEventClasses, parseEventClasses } from '#storage/keyspace/key-events.ts';
+import { EVICTION_POLICIES } from '#storage/keyspace/memory/eviction.ts';
+import { LONGEST_BYTES } from '#storage/keyspace/record.ts';
 import { bytesOf } from './memory-amount.ts';
 import {
   changeOutputBufferLimits,

@@ -4,8 +4,8 @@
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1 } from '#base/bytes.ts';
-import { halfSipHash } from '#node/data/half-sip-hash.ts';
-import type { ElementVisitor, Keyspace, KeyType } from '#node/keyspace/keyspace.ts';
+import { halfSipHash } from '#storage/data/half-sip-hash.ts';
+import type { ElementVisitor, Keyspace, KeyType } from '#storage/keyspace/keyspace.ts';
 import { formatDouble } from '#protocol/resp/number.ts';
 
 const LANES = 5;

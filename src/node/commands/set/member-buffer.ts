@@ -10,7 +10,7 @@
 import { ByteWriter, discardLarge, equalBytes } from '#base/bytes.ts';
 import type { Prng } from '#base/prng.ts';
 import { withUnusedMemory } from '#node/commands/memory-limits.ts';
-import { halfSipHash } from '#node/data/half-sip-hash.ts';
+import { halfSipHash } from '#storage/data/half-sip-hash.ts';
 
 const INITIAL_MEMBERS = 64;
 /** {@link MemberBuffer.clear} frees a table or buffer that is larger than this. */

@@ -4,7 +4,7 @@
  * the start if the range is empty.
  */
 import { compareBytes } from '#base/bytes.ts';
-import type { SortedSets } from '#node/keyspace/types/sorted-set/api.ts';
+import type { SortedSets } from '#storage/keyspace/types/sorted-set/api.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { parseShortDecimal } from '#protocol/resp/double.ts';
 import { parseAnyDouble } from '#protocol/resp/number.ts';

@@ -1,7 +1,7 @@
 /** Shared implementation of ZREMRANGEBYRANK, ZREMRANGEBYSCORE and ZREMRANGEBYLEX, which remove a range of members. */
 import { raiseShrunk } from '#node/commands/notify.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import type { KeyEvent } from '#node/keyspace/key-events.ts';
+import type { KeyEvent } from '#storage/keyspace/key-events.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { Bounds } from './bounds.ts';
 import { findSortedSet, mayRemoveRanks } from './find-sorted-set.ts';

@@ -8,7 +8,7 @@ import { mayStore } from '#node/commands/memory-limits.ts';
 import { raiseStored } from '#node/commands/notify.ts';
 import { MemberBuffer } from '#node/commands/set/member-buffer.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import type { KeyEvent } from '#node/keyspace/key-events.ts';
+import type { KeyEvent } from '#storage/keyspace/key-events.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 const INITIAL_MEMBERS = 64;

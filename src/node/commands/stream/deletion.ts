@@ -5,7 +5,7 @@
  */
 import { mayWrite } from '#node/commands/memory-limits.ts';
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
-import { StreamId } from '#node/data/stream/id.ts';
+import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { parseId, readId } from './id-argument.ts';
 

@@ -1,6 +1,6 @@
 /** Parses the ID argument of XADD (`*`, `ms-*` or an explicit ID) and chooses the ID of the new entry. */
 import type { CommandContext } from '#node/commands/spec.ts';
-import { StreamId } from '#node/data/stream/id.ts';
+import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { isCharacter, readId } from './id-argument.ts';
 

@@ -1,6 +1,6 @@
 /** Parses stream IDs in arguments, with the Redis error messages, and writes IDs to replies. */
 import type { CommandContext } from '#node/commands/spec.ts';
-import { LONGEST_ID_TEXT, type StreamId } from '#node/data/stream/id.ts';
+import { LONGEST_ID_TEXT, type StreamId } from '#storage/data/stream/id.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';

@@ -1,6 +1,6 @@
 /** Shared implementation of XRANGE and XREVRANGE, which return the stream entries between two IDs. */
 import type { CommandContext } from '#node/commands/spec.ts';
-import { StreamId } from '#node/data/stream/id.ts';
+import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { readRangeEnd, readRangeStart } from './id-argument.ts';
 import { findStream, replyEntries, replyEntry } from './replies.ts';

@@ -1,6 +1,6 @@
 /** Helpers for stream commands that look up a stream or consumer group and write entries to the reply. */
 import type { CommandContext } from '#node/commands/spec.ts';
-import type { StreamId } from '#node/data/stream/id.ts';
+import type { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { replyId } from './id-argument.ts';
 

@@ -11,7 +11,7 @@ import {
   remainingGrowthBytes,
 } from '#node/commands/memory-limits.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { HIGHEST, StreamId } from '#node/data/stream/id.ts';
+import { HIGHEST, StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { maxPendingChanges, useConsumer } from './consumers.ts';
 import { isCharacter, readId, replyId } from './id-argument.ts';

@@ -3,7 +3,7 @@
  * entries of a stream.
  */
 import type { ArgumentDoc, CommandContext } from '#node/commands/spec.ts';
-import { StreamId } from '#node/data/stream/id.ts';
+import { StreamId } from '#storage/data/stream/id.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { POLICIES, type Policy, releaseEntry } from './deletion.ts';

@@ -1,6 +1,6 @@
 /** Implements XACK, which removes processed entries from a consumer group's pending list. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { StreamId } from '#node/data/stream/id.ts';
+import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { maxPendingChanges } from './consumers.ts';
 import { checkIds, parseId } from './id-argument.ts';

@@ -1,7 +1,7 @@
 /** Implements XADD, which appends an entry to a stream and can trim the stream. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { HIGHEST, LOWEST } from '#node/data/stream/id.ts';
+import { HIGHEST, LOWEST } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { EntryId } from './entry-id.ts';
 import { replyId } from './id-argument.ts';

@@ -1,7 +1,7 @@
 /** Implements XAUTOCLAIM, which scans a consumer group's pending entries and transfers the idle ones to a consumer. */
 import { mayGrow } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { StreamId } from '#node/data/stream/id.ts';
+import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { maxPendingChanges, useConsumer } from './consumers.ts';
 import { readRangeStart, replyId } from './id-argument.ts';

@@ -1,7 +1,7 @@
 /** Implements XCLAIM, which transfers pending stream entries to another consumer of the group. */
 import { mayGrow } from '#node/commands/memory-limits.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { StreamId } from '#node/data/stream/id.ts';
+import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { maxPendingChanges, useConsumer } from './consumers.ts';
 import { parseId, readId, replyId } from './id-argument.ts';

@@ -1,7 +1,7 @@
 /** Implements XDEL, which deletes stream entries by ID. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { StreamId } from '#node/data/stream/id.ts';
+import { StreamId } from '#storage/data/stream/id.ts';
 import { checkIds, parseId } from './id-argument.ts';
 import { findStream } from './replies.ts';
 

@@ -2,7 +2,7 @@
 import { helpOf } from '#node/commands/help.ts';
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { StreamId } from '#node/data/stream/id.ts';
+import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { isCharacter, readId, readOpenId } from './id-argument.ts';
 import { findGroup, findStream } from './replies.ts';

@@ -1,7 +1,7 @@
 /** Implements XINFO, which reports the state of a stream, its consumer groups and their consumers. */
 import { helpOf } from '#node/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { HIGHEST, LOWEST } from '#node/data/stream/id.ts';
+import { HIGHEST, LOWEST } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { replyId } from './id-argument.ts';
 import { findGroup, findStream, replyEntries, replyEntry } from './replies.ts';

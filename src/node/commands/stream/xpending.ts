@@ -1,6 +1,6 @@
 /** Implements XPENDING, which reports the entries that were delivered to a consumer group but not acknowledged. */
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { LOWEST, StreamId } from '#node/data/stream/id.ts';
+import { LOWEST, StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { readRangeEnd, readRangeStart, replyId } from './id-argument.ts';
 import { findGroupOfKey } from './replies.ts';

@@ -1,7 +1,7 @@
 /** Implements XSETID, which sets a stream's last ID, its count of added entries and its highest deleted ID. */
 import { raise } from '#node/commands/notify.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { HIGHEST, StreamId } from '#node/data/stream/id.ts';
+import { HIGHEST, StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { readId } from './id-argument.ts';
 import { findStream } from './replies.ts';

@@ -10,7 +10,7 @@ import {
   formatLongDouble,
   LONG_DOUBLE_ZERO,
   parseLongDouble,
-} from '#node/data/long-double.ts';
+} from '#storage/data/long-double.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findString } from './find-string.ts';
 

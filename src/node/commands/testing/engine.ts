@@ -14,7 +14,7 @@ import type { SessionPort } from '#node/commands/session-port.ts';
 import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
 import { type CommandLevel, engineOf } from '#node/commands/server/version.ts';
 import { admittedCommands, COMMANDS } from '#node/commands/table.ts';
-import { Keyspace } from '#node/keyspace/keyspace.ts';
+import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 import { RequestDecoder } from '#protocol/resp/decoder.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';

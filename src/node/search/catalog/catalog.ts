@@ -1,7 +1,7 @@
 /** Represents one immutable version of a cluster's index definitions and aliases, and its stored form (JSON). */
 import { text, utf8 } from '#base/bytes.ts';
-import { catalogVersion } from '#node/keyspace/index-catalog.ts';
-import { type LibraryMap, NO_LIBRARIES } from '#node/keyspace/libraries.ts';
+import { catalogVersion } from '#storage/keyspace/index-catalog.ts';
+import { type LibraryMap, NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
 import { SearchError } from '#node/search/errors.ts';
 import { parseSchema } from '#node/search/schema/parse.ts';
 import type { IndexSchema } from '#node/search/schema/schema.ts';

@@ -1,5 +1,5 @@
 /** Computes the next version of the catalog from a change, within the catalog's limits. */
-import type { LibraryMap } from '#node/keyspace/libraries.ts';
+import type { LibraryMap } from '#storage/keyspace/libraries.ts';
 import { SearchError } from '#node/search/errors.ts';
 import { parseSchema } from '#node/search/schema/parse.ts';
 import { type Catalog, storedCatalog, type StoredIndex, UNKNOWN_INDEX } from './catalog.ts';

@@ -2,8 +2,8 @@
  * Decides whether a write may store a value in a field that an index treats as a vector. One accepting index is enough,
  * so that indexes of two sizes can cover a field while an application changes its embedding model.
  */
-import { parsePath } from '#node/json/path/parser.ts';
-import type { Path } from '#node/json/path/syntax.ts';
+import { parsePath } from '#storage/json/path/parser.ts';
+import type { Path } from '#storage/json/path/syntax.ts';
 import { quoted } from '#node/search/errors.ts';
 import type { IndexSchema } from '#node/search/schema/schema.ts';
 

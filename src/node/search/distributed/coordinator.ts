@@ -4,7 +4,7 @@
  */
 import { text } from '#base/bytes.ts';
 import type { Steps } from '#base/steps.ts';
-import { decodeLibraries, encodeLibraries } from '#node/keyspace/libraries.ts';
+import { decodeLibraries, encodeLibraries } from '#storage/keyspace/libraries.ts';
 import { type Argument, stringOf } from '#node/search/argument.ts';
 import { Catalog, EMPTY_CATALOG, type IndexDefinition } from '#node/search/catalog/catalog.ts';
 import type { CatalogChange } from '#node/search/catalog/changes.ts';

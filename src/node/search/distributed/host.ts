@@ -1,6 +1,6 @@
 /** Declares the interface through which search uses its member. */
 import type { Clock } from '#base/clock.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { SearchLimits } from '#node/search/limits.ts';
 import type { VectorStore } from '#node/vectors/store.ts';
 import type { SlotSet } from './slot-set.ts';

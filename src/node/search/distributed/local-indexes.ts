@@ -1,5 +1,5 @@
 /** Keeps this member's indexes in agreement with the catalog in its keyspace. Nothing is allocated before the first. */
-import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
+import { NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
 import { Catalog, EMPTY_CATALOG, UNKNOWN_INDEX } from '#node/search/catalog/catalog.ts';
 import { SearchError } from '#node/search/errors.ts';
 import { Indexes } from '#node/search/index/indexes.ts';

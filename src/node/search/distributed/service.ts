@@ -1,5 +1,5 @@
 /** Assembles search on one member, and runs its background work: indexing, jobs and the spreading of the catalog. */
-import { installCatalog } from '#node/keyspace/index-catalog.ts';
+import { installCatalog } from '#storage/keyspace/index-catalog.ts';
 import { type Catalog, storedCatalog } from '#node/search/catalog/catalog.ts';
 import { Coordinator } from './coordinator.ts';
 import type { SearchHost } from './host.ts';

@@ -1,8 +1,8 @@
 /** Performs this shard's part of each operation that a coordinator can request. */
 import { utf8 } from '#base/bytes.ts';
 import type { Steps } from '#base/steps.ts';
-import { installCatalog } from '#node/keyspace/index-catalog.ts';
-import { decodeLibraries, encodeLibraries, type LibraryMap } from '#node/keyspace/libraries.ts';
+import { installCatalog } from '#storage/keyspace/index-catalog.ts';
+import { decodeLibraries, encodeLibraries, type LibraryMap } from '#storage/keyspace/libraries.ts';
 import { type Argument, bytesOf } from '#node/search/argument.ts';
 import { applyChange } from '#node/search/catalog/changes.ts';
 import { SearchError } from '#node/search/errors.ts';

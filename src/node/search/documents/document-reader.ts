@@ -1,5 +1,5 @@
 /** Defines how indexes and queries read a hash or a JSON document. */
-import type { ValueType } from '#node/keyspace/record.ts';
+import type { ValueType } from '#storage/keyspace/record.ts';
 import { quoted } from '#node/search/errors.ts';
 import type { Field, VectorField } from '#node/search/schema/schema.ts';
 

@@ -1,7 +1,7 @@
 /** Reads hashes as documents. */
 import { latin1, scratchLatin1 } from '#base/bytes.ts';
-import { TYPE_HASH } from '#node/keyspace/record.ts';
-import type { Hashes } from '#node/keyspace/types/hash/api.ts';
+import { TYPE_HASH } from '#storage/keyspace/record.ts';
+import type { Hashes } from '#storage/keyspace/types/hash/api.ts';
 import { resultTooLarge } from '#node/search/limits.ts';
 import type { Field, VectorField } from '#node/search/schema/schema.ts';
 import { MAX_NUMBER_BYTES, parseNumber } from '#node/search/text/numbers.ts';

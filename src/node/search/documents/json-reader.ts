@@ -1,13 +1,13 @@
 /** Reads JSON values as documents. A path may select several values, or one array of them. */
 import { fromLatin1 } from '#base/bytes.ts';
-import { JsonError } from '#node/json/errors.ts';
-import { Budget } from '#node/json/limits.ts';
-import { parsePath } from '#node/json/path/parser.ts';
-import type { Path } from '#node/json/path/syntax.ts';
-import { readElements, readNumber, readNumbers, readString } from '#node/json/readers.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { TYPE_JSON } from '#node/keyspace/record.ts';
-import { jsonType } from '#node/keyspace/types/json/declaration.ts';
+import { JsonError } from '#storage/json/errors.ts';
+import { Budget } from '#storage/json/limits.ts';
+import { parsePath } from '#storage/json/path/parser.ts';
+import type { Path } from '#storage/json/path/syntax.ts';
+import { readElements, readNumber, readNumbers, readString } from '#storage/json/readers.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import { TYPE_JSON } from '#storage/keyspace/record.ts';
+import { jsonType } from '#storage/keyspace/types/json/declaration.ts';
 import { quoted, SearchError } from '#node/search/errors.ts';
 import { resultTooLarge } from '#node/search/limits.ts';
 import type { Field, VectorField } from '#node/search/schema/schema.ts';

@@ -1,7 +1,7 @@
 /** Turns a query's syntax tree into matchers. */
 import { fromLatin1 } from '#base/bytes.ts';
 import type { Steps } from '#base/steps.ts';
-import { storedNameIn } from '#node/keyspace/databases.ts';
+import { storedNameIn } from '#storage/keyspace/databases.ts';
 import { MISSING_DICTIONARY } from '#node/search/documents/analyzer.ts';
 import type { DocSet } from '#node/search/index/doc-set.ts';
 import { NO_DOC } from '#node/search/index/document-table.ts';

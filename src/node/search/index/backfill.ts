@@ -1,9 +1,9 @@
 /** Indexes whole tables of the keyspace: all of them for a new index, and later the slots that are dropped or added. */
 import type { Steps } from '#base/steps.ts';
-import { TABLE_COUNT } from '#node/keyspace/databases.ts';
-import { fitsBackfill } from '#node/keyspace/index-catalog.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { KeyObserver } from '#node/keyspace/watches.ts';
+import { TABLE_COUNT } from '#storage/keyspace/databases.ts';
+import { fitsBackfill } from '#storage/keyspace/index-catalog.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import type { KeyObserver } from '#storage/keyspace/watches.ts';
 import { type SearchLimits, StepBudget } from '#node/search/limits.ts';
 import type { IndexContents } from './contents.ts';
 import { DOC_FLAG, NO_DOC } from './document-table.ts';

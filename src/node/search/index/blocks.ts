@@ -1,5 +1,5 @@
 /** Reads and writes the 32-bit words of arena blocks. */
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
+import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
 
 export const WORD_BYTES = 4;
 

@@ -2,10 +2,10 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
-import type { Arena } from '#node/data/arena.ts';
-import { clientNameStart } from '#node/keyspace/databases.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { ValueType } from '#node/keyspace/record.ts';
+import type { Arena } from '#storage/data/arena.ts';
+import { clientNameStart } from '#storage/keyspace/databases.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import type { ValueType } from '#storage/keyspace/record.ts';
 import {
   type AnalyzedDocument,
   Analyzer,

@@ -1,7 +1,7 @@
 /** Orders the distinct words, tags or numbers of a field in the B+-tree that sorted sets use. */
 import { scratchLatin1 } from '#base/bytes.ts';
-import type { Arena } from '#node/data/arena.ts';
-import type { ScoreTree } from '#node/data/sorted-set/score-tree.ts';
+import type { Arena } from '#storage/data/arena.ts';
+import type { ScoreTree } from '#storage/data/sorted-set/score-tree.ts';
 import { ENTRY_OFFSET, type Terms } from './terms.ts';
 
 /** A dictionary holds either strings or numbers. */

@@ -1,9 +1,9 @@
 /** Finds the documents of an index in the keyspace. It needs no index memory, so it also works on a full member. */
 import { ByteRange } from '#base/byte-range.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { endOfTables, firstTableOf } from '#node/keyspace/databases.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { KeyObserver } from '#node/keyspace/watches.ts';
+import { endOfTables, firstTableOf } from '#storage/keyspace/databases.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import type { KeyObserver } from '#storage/keyspace/watches.ts';
 import { Analyzer } from '#node/search/documents/analyzer.ts';
 import { type DocumentReader, IndexingError } from '#node/search/documents/document-reader.ts';
 import { BYTES_PER_UNIT, StepBudget } from '#node/search/limits.ts';

@@ -2,9 +2,9 @@
 import { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
 import { slotOfKey } from '#base/slot.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
-import { ROOT_BYTES, Table } from '#node/data/table.ts';
-import { clientNameStart } from '#node/keyspace/databases.ts';
+import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { ROOT_BYTES, Table } from '#storage/data/table.ts';
+import { clientNameStart } from '#storage/keyspace/databases.ts';
 import { setWordAt, WORD_BYTES, wordAt } from './blocks.ts';
 
 export const NO_DOC = -1;

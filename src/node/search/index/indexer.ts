@@ -1,7 +1,7 @@
 /** Keeps the contents of an index up to date, in the background and on demand for queries. */
 import type { Steps } from '#base/steps.ts';
-import { endOfTables, firstTableOf } from '#node/keyspace/databases.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import { endOfTables, firstTableOf } from '#storage/keyspace/databases.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { EXPIRY_DICTIONARY } from '#node/search/documents/analyzer.ts';
 import { SearchError } from '#node/search/errors.ts';
 import { type SearchLimits, StepBudget } from '#node/search/limits.ts';

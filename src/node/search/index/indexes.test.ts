@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { slotOfKey } from '#base/slot.ts';
-import { prefixOf } from '#node/keyspace/databases.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
+import { prefixOf } from '#storage/keyspace/databases.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { IndexHarness, vectorOf } from '#node/search/testing/index-harness.ts';
 
 const SCHEMA = 'SCHEMA n NUMERIC t TEXT v VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2';

@@ -1,11 +1,11 @@
 /** Holds the search indexes of one data member and passes key changes to them. They cover logical database 0. */
 import type { ByteRange } from '#base/byte-range.ts';
-import { Arena } from '#node/data/arena.ts';
-import { fitsBackfill } from '#node/keyspace/index-catalog.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { MAX_RESIDENT_RATIO, maxHeldBytes } from '#node/keyspace/memory/memory-use.ts';
-import type { ValueType } from '#node/keyspace/record.ts';
-import type { KeyObserver } from '#node/keyspace/watches.ts';
+import { Arena } from '#storage/data/arena.ts';
+import { fitsBackfill } from '#storage/keyspace/index-catalog.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import { MAX_RESIDENT_RATIO, maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
+import type { ValueType } from '#storage/keyspace/record.ts';
+import type { KeyObserver } from '#storage/keyspace/watches.ts';
 import type { SearchLimits } from '#node/search/limits.ts';
 import type { VectorStore } from '#node/vectors/store.ts';
 import type { IndexDefinition } from './contents.ts';

@@ -1,6 +1,6 @@
 /** Decides which keys belong to an index, without allocating. */
 import { fromLatin1 } from '#base/bytes.ts';
-import { physicalDbOfKey, storedNameIn } from '#node/keyspace/databases.ts';
+import { physicalDbOfKey, storedNameIn } from '#storage/keyspace/databases.ts';
 
 export const MAX_KEY_BYTES = 65_536;
 

@@ -4,10 +4,10 @@
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import type { Steps } from '#base/steps.ts';
-import { type Arena, ArenaFullError } from '#node/data/arena.ts';
-import { endOfTables, firstTableOf } from '#node/keyspace/databases.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import type { ValueType } from '#node/keyspace/record.ts';
+import { type Arena, ArenaFullError } from '#storage/data/arena.ts';
+import { endOfTables, firstTableOf } from '#storage/keyspace/databases.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import type { ValueType } from '#storage/keyspace/record.ts';
 import { SearchError } from '#node/search/errors.ts';
 import { type SearchLimits, StepBudget } from '#node/search/limits.ts';
 import type { VectorStore } from '#node/vectors/store.ts';

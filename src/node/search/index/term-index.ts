@@ -9,8 +9,8 @@
  * Invariant: a document only ever moves toward the start of a posting list. A reader that goes from the end to the
  * start therefore sees every document that stays in the list.
  */
-import type { Arena } from '#node/data/arena.ts';
-import { ScoreTree } from '#node/data/sorted-set/score-tree.ts';
+import type { Arena } from '#storage/data/arena.ts';
+import { ScoreTree } from '#storage/data/sorted-set/score-tree.ts';
 import { setWordAt, WORD_BYTES, wordAt, wordsAt } from './blocks.ts';
 import { Dictionary, type TermValue } from './dictionary.ts';
 import type { DocumentTable } from './document-table.ts';

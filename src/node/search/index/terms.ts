@@ -7,7 +7,7 @@
  * numbers. A term with one document stores that number in place of the list's address.
  */
 import { latin1 } from '#base/bytes.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#node/data/arena.ts';
+import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
 import { setWordAt, WORD_BYTES, wordAt, wordsAt } from './blocks.ts';
 
 /** The distance from a term to its tree entry, in address units. */

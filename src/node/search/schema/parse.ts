@@ -2,8 +2,8 @@
  * Parses the arguments of FT.CREATE. The log stores these arguments, so every later version must accept what this one
  * accepts.
  */
-import { JsonError } from '#node/json/errors.ts';
-import { parsePath } from '#node/json/path/parser.ts';
+import { JsonError } from '#storage/json/errors.ts';
+import { parsePath } from '#storage/json/path/parser.ts';
 import { ArgumentReader } from '#node/search/argument-reader.ts';
 import { quoted, SearchError } from '#node/search/errors.ts';
 import type { Field, IndexSchema } from './schema.ts';

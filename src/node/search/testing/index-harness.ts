@@ -2,11 +2,11 @@
 import { fromLatin1, latin1, utf8 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { complete, type Steps } from '#base/steps.ts';
-import { Arena } from '#node/data/arena.ts';
-import { createDocument } from '#node/json/document/splitter.ts';
-import { Budget, MAX_DOCUMENT_BYTES } from '#node/json/limits.ts';
-import { Driver } from '#node/keyspace/testing/driver.ts';
-import { jsonType } from '#node/keyspace/types/json/declaration.ts';
+import { Arena } from '#storage/data/arena.ts';
+import { createDocument } from '#storage/json/document/splitter.ts';
+import { Budget, MAX_DOCUMENT_BYTES } from '#storage/json/limits.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { jsonType } from '#storage/keyspace/types/json/declaration.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
 import { Indexes } from '#node/search/index/indexes.ts';
 import type { SearchIndex } from '#node/search/index/search-index.ts';

@@ -6,7 +6,7 @@
  */
 import { latin1, scratchLatin1 } from '#base/bytes.ts';
 import type { KeyChanges } from '#node/commands/blocked-command.ts';
-import type { Keyspace, KeyType } from '#node/keyspace/keyspace.ts';
+import type { Keyspace, KeyType } from '#storage/keyspace/keyspace.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import type { Session } from '#node/session/session.ts';
 

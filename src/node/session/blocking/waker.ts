@@ -11,7 +11,7 @@
 import type { BlockedCommand, KeyChanges } from '#node/commands/blocked-command.ts';
 import type { CommandEntry } from '#node/commands/command-index.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import type { KeyType } from '#node/keyspace/keyspace.ts';
+import type { KeyType } from '#storage/keyspace/keyspace.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { errorCode, slotOf } from '#node/session/checks.ts';

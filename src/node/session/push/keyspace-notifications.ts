@@ -4,8 +4,8 @@
  * docs/internals/write-path.md).
  */
 import { fromLatin1 } from '#base/bytes.ts';
-import { DATABASE_COUNT, clientNameStart, physicalDbOfKey } from '#node/keyspace/databases.ts';
-import type { KeyEvent } from '#node/keyspace/key-events.ts';
+import { DATABASE_COUNT, clientNameStart, physicalDbOfKey } from '#storage/keyspace/databases.ts';
+import type { KeyEvent } from '#storage/keyspace/key-events.ts';
 import { WAITS_FOR_LEASE } from '#node/session/connection/pending-replies.ts';
 import type { ShardState } from '#node/session/host.ts';
 import type { Publisher } from './publisher.ts';

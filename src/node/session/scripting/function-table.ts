@@ -21,7 +21,7 @@ import {
   type LibraryMap,
   MAX_LIBRARY_BYTES,
   NO_LIBRARIES,
-} from '#node/keyspace/libraries.ts';
+} from '#storage/keyspace/libraries.ts';
 import type { LuaEngine } from '#node/lua/engine.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { ShardState } from '#node/session/host.ts';

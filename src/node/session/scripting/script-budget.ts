@@ -12,7 +12,7 @@
  * with the flag `allow-oom`.
  */
 import type { CommandEntry } from '#node/commands/command-index.ts';
-import { maxHeldBytes } from '#node/keyspace/memory/memory-use.ts';
+import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
 import type { ShardState } from '#node/session/host.ts';
 
 type BudgetHost = Pick<ShardState, 'clock' | 'keyspace' | 'limits' | 'node'>;

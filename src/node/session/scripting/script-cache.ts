@@ -5,7 +5,7 @@
  */
 import type { KillOutcome, ScriptsPort } from '#node/commands/scripting/scripts-port.ts';
 import type { CommandContext } from '#node/commands/spec.ts';
-import { NO_LIBRARIES } from '#node/keyspace/libraries.ts';
+import { NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
 import type { LuaEngine } from '#node/lua/engine.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';

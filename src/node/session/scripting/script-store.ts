@@ -6,8 +6,13 @@
  * (script-cache.ts), and this class logs the change as soon as the member can write. CLIENT PAUSE WRITE does not delay
  * them, because they change no key, and a pause often precedes a switchover that would discard the change.
  */
-import { bytesOf, type Library, type LibraryMap, NO_LIBRARIES } from '#node/keyspace/libraries.ts';
-import { SCRIPTS_LEVEL, scriptsFit } from '#node/keyspace/stored-scripts.ts';
+import {
+  bytesOf,
+  type Library,
+  type LibraryMap,
+  NO_LIBRARIES,
+} from '#storage/keyspace/libraries.ts';
+import { SCRIPTS_LEVEL, scriptsFit } from '#storage/keyspace/stored-scripts.ts';
 import type { ShardState, UnitBoundaries } from '#node/session/host.ts';
 import type { Session } from '#node/session/session.ts';
 

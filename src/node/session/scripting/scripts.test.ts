@@ -1,7 +1,7 @@
 /** Tests that scripts pass the same checks as commands and run as one execution unit. */
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { parseEventClasses } from '#node/keyspace/key-events.ts';
+import { parseEventClasses } from '#storage/keyspace/key-events.ts';
 import { APP_USER, OPEN_USER, TestHost, slotOfText } from '#node/session/testing/host.ts';
 
 const sha1 = (text: string): string => createHash('sha1').update(text).digest('hex');

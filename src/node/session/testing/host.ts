@@ -18,7 +18,7 @@ import { SlowCommands } from '#node/commands/server/slow-commands.ts';
 import { type EngineIdentity, engineOf } from '#node/commands/server/version.ts';
 import { COMMANDS } from '#node/commands/table.ts';
 import { infoData } from '#node/commands/testing/info-data.ts';
-import { Keyspace } from '#node/keyspace/keyspace.ts';
+import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';

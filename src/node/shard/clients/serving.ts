@@ -19,7 +19,7 @@ import type { NodePort } from '#node/commands/node-port.ts';
 import type { ServerSettings } from '#node/commands/server/settings.ts';
 import { SlowCommands } from '#node/commands/server/slow-commands.ts';
 import type { MemoryBudget } from '#protocol/config/budget.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { Migrations } from '#node/migration/migrations.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';

@@ -1,16 +1,16 @@
 /** Applies the effects of another cluster's log on a following primary, which records them as its own. */
 import { latin1 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { isStateOp } from '#node/following/records.ts';
-import { FollowingRefusal } from '#node/following/refusals.ts';
-import { malformedUnit } from '#node/following/unit.ts';
-import { DATABASE_MAP_TABLE, tableOf } from '#node/keyspace/databases.ts';
-import { EFFECT, isEffect } from '#node/keyspace/effects/effects.ts';
-import { EffectReader } from '#node/keyspace/effects/reader.ts';
-import { installCatalog } from '#node/keyspace/index-catalog.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { isLibraryOp, MAX_LIBRARY_BYTES } from '#node/keyspace/libraries.ts';
-import { scriptsFit } from '#node/keyspace/stored-scripts.ts';
+import { isStateOp } from '#storage/following/records.ts';
+import { FollowingRefusal } from '#storage/following/refusals.ts';
+import { malformedUnit } from '#storage/following/unit.ts';
+import { DATABASE_MAP_TABLE, tableOf } from '#storage/keyspace/databases.ts';
+import { EFFECT, isEffect } from '#storage/keyspace/effects/effects.ts';
+import { EffectReader } from '#storage/keyspace/effects/reader.ts';
+import { installCatalog } from '#storage/keyspace/index-catalog.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import { isLibraryOp, MAX_LIBRARY_BYTES } from '#storage/keyspace/libraries.ts';
+import { scriptsFit } from '#storage/keyspace/stored-scripts.ts';
 import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import { checkGrowth } from './limits.ts';
 

@@ -1,7 +1,7 @@
 /** Applies the items of a unit completely or not at all, within the running execution unit. */
 import { ByteReader, TruncatedError } from '#base/bytes.ts';
-import { FollowingRefusal } from '#node/following/refusals.ts';
-import { ITEM_COMMANDS, ITEM_EFFECTS, malformedUnit } from '#node/following/unit.ts';
+import { FollowingRefusal } from '#storage/following/refusals.ts';
+import { ITEM_COMMANDS, ITEM_EFFECTS, malformedUnit } from '#storage/following/unit.ts';
 import type { ServingHost } from '#node/shard/clients/serving.ts';
 import { ReplicatedCommands } from './commands.ts';
 import { replicateEffects } from './effects.ts';

@@ -1,9 +1,9 @@
 /** Keeps replicated changes within the member's memory and disk. The checks throw a FollowingRefusal. */
 import { withUnusedMemory } from '#node/commands/memory-limits.ts';
-import { FollowingRefusal } from '#node/following/refusals.ts';
-import { MAX_STATE_BYTES } from '#node/following/state.ts';
-import { bytesOf, type Library } from '#node/keyspace/libraries.ts';
-import { maxHeldBytes } from '#node/keyspace/memory/memory-use.ts';
+import { FollowingRefusal } from '#storage/following/refusals.ts';
+import { MAX_STATE_BYTES } from '#storage/following/state.ts';
+import { bytesOf, type Library } from '#storage/keyspace/libraries.ts';
+import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
 import type { ServingView } from '#node/shard/clients/serving-view.ts';
 
 /** The limit on a unit and on its log record. */

@@ -5,8 +5,8 @@ import {
   positionOf,
   positionRecord,
   stateOf,
-} from '#node/following/records.ts';
-import { FollowingRefusal } from '#node/following/refusals.ts';
+} from '#storage/following/records.ts';
+import { FollowingRefusal } from '#storage/following/refusals.ts';
 import {
   type DemoteRequest,
   FOLLOWING_LEVEL,
@@ -14,11 +14,11 @@ import {
   type FollowingState,
   type PromoteRequest,
   type StopRequest,
-} from '#node/following/state.ts';
-import { decodeUnit } from '#node/following/unit.ts';
-import { TABLE_COUNT } from '#node/keyspace/databases.ts';
-import type { DigestPass } from '#node/keyspace/digest/digest-pass.ts';
-import type { Libraries } from '#node/keyspace/libraries.ts';
+} from '#storage/following/state.ts';
+import { decodeUnit } from '#storage/following/unit.ts';
+import { TABLE_COUNT } from '#storage/keyspace/databases.ts';
+import type { DigestPass } from '#storage/keyspace/digest/digest-pass.ts';
+import type { Libraries } from '#storage/keyspace/libraries.ts';
 import type { ServingHost } from '#node/shard/clients/serving.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import { ItemApplier } from './items.ts';

@@ -3,7 +3,7 @@
  * is committed and the lease is valid, also with `durability: async`.
  */
 import { InvariantError } from '#base/invariant.ts';
-import { FollowingRefusal } from '#node/following/refusals.ts';
+import { FollowingRefusal } from '#storage/following/refusals.ts';
 import type { ServingHost } from '#node/shard/clients/serving.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import { FollowingOperations } from './operations.ts';

@@ -1,7 +1,7 @@
 /** Decodes the following state in a member's keyspace. On a primary, it includes uncommitted changes. */
-import { modeOf, stateOf } from '#node/following/records.ts';
-import { type FollowingMode, NEVER_FOLLOWED } from '#node/following/state.ts';
-import { type Libraries, NO_LIBRARIES } from '#node/keyspace/libraries.ts';
+import { modeOf, stateOf } from '#storage/following/records.ts';
+import { type FollowingMode, NEVER_FOLLOWED } from '#storage/following/state.ts';
+import { type Libraries, NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
 
 export class FollowingView {
   readonly #records: Libraries;

@@ -17,7 +17,7 @@ export interface MemberEvents {
   /** This member's keyspace, or a fetched snapshot, differs from the primary's data at the same entry. */
   snapshotDiffers(index: number): void;
   /**
-   * Entry `index` does not fit the keyspace (`#node/keyspace/effects/conflicts.ts`); `key` is valid during the call.
+   * Entry `index` does not fit the keyspace (`#storage/keyspace/effects/conflicts.ts`); `key` is valid during the call.
    */
   conflict(index: number, key: Uint8Array | null, reason: string): void;
   /** The local log restarts after a snapshot from another member. */

@@ -14,7 +14,7 @@
  */
 import { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
-import { encodeEffects, FIRST_PART, KIND_EFFECTS, LAST_PART } from '#node/feed/payload.ts';
+import { encodeEffects, FIRST_PART, KIND_EFFECTS, LAST_PART } from '#storage/feed/payload.ts';
 
 /** The part of Raft that {@link Batches} uses. */
 export interface Proposer {

@@ -6,8 +6,8 @@
  *
  * The primary's data is authoritative, because clients have seen it.
  */
-import { clientNameStart } from '#node/keyspace/databases.ts';
-import type { Conflict } from '#node/keyspace/effects/conflicts.ts';
+import { clientNameStart } from '#storage/keyspace/databases.ts';
+import type { Conflict } from '#storage/keyspace/effects/conflicts.ts';
 import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import type { MemberEvents } from '#node/shard/info/events.ts';
 import type { MemberState } from '#node/shard/member-state.ts';

@@ -11,7 +11,7 @@
  * - No entry is applied to a partially loaded snapshot: `appliedIndex` stays 0 until loading ends.
  */
 import { invariant } from '#base/invariant.ts';
-import { type DecoderEvents, type EffectsSink, EntryDecoder } from '#node/feed/decoder.ts';
+import { type DecoderEvents, type EffectsSink, EntryDecoder } from '#storage/feed/decoder.ts';
 import {
   decodeSettings,
   EFFECTS_HEADER_BYTES,
@@ -19,13 +19,13 @@ import {
   KIND_EFFECTS,
   KIND_SETTINGS,
   type Settings,
-} from '#node/feed/payload.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+} from '#storage/feed/payload.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { ENTRY_CONFIG, type Entry, entryBytes } from '#protocol/log/entry.ts';
 import { decodeMembership, type Membership } from '#node/raft/membership.ts';
 import type { Disk } from '#node/shard/ports.ts';
 import type { Restore } from '#node/shard/snapshots/restore.ts';
-import type { SnapshotHead } from '#node/snapshot/format.ts';
+import type { SnapshotHead } from '#storage/snapshot/format.ts';
 import type { Batches } from './batches.ts';
 
 /** The log on disk, from which the keyspace can be rebuilt. */

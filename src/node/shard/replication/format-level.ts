@@ -6,7 +6,7 @@
 import { FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { FormatNegotiation } from './format-negotiation.ts';
-import { encodeOwnership, KIND_OWNERSHIP, LEVEL_KINDS } from '#node/feed/payload.ts';
+import { encodeOwnership, KIND_OWNERSHIP, LEVEL_KINDS } from '#storage/feed/payload.ts';
 import type { Proposals } from './proposals.ts';
 
 type FormatMember = Pick<MemberState, 'applier' | 'formatLevel' | 'ownership' | 'raft' | 'serves'>;

@@ -18,7 +18,7 @@ import type { Message } from '#node/raft/message.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import type { MemberOptions, MemberPorts } from '#node/shard/options.ts';
 import { PEER_FRAME_OUTDATED } from '#node/shard/ports.ts';
-import { KIND_GENERATION } from '#node/feed/payload.ts';
+import { KIND_GENERATION } from '#storage/feed/payload.ts';
 
 export interface RecoveryRequest {
   /** The last entry of this member's log. */

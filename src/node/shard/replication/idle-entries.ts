@@ -5,7 +5,7 @@
  * The entry is not a batch. No reply and no switchover waits for it, and it is not counted as a commit of writes.
  */
 import { ByteWriter } from '#base/bytes.ts';
-import { encodeEffects, FIRST_PART, KIND_EFFECTS, LAST_PART } from '#node/feed/payload.ts';
+import { encodeEffects, FIRST_PART, KIND_EFFECTS, LAST_PART } from '#storage/feed/payload.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 
 interface IdleMember extends Pick<MemberState, 'applier' | 'batches' | 'raft' | 'serves'> {

@@ -1,9 +1,9 @@
 /** Connects slot migration (`#node/migration`) to this member's Raft core, keyspace, clients and gossip. */
 import type { SlotMap } from '#node/cluster/slot-map.ts';
-import { CATALOG_LEVEL, installCatalog } from '#node/keyspace/index-catalog.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
-import { decodeLibraries, encodeLibraries } from '#node/keyspace/libraries.ts';
-import { mergeScripts, SCRIPTS_LEVEL } from '#node/keyspace/stored-scripts.ts';
+import { CATALOG_LEVEL, installCatalog } from '#storage/keyspace/index-catalog.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import { decodeLibraries, encodeLibraries } from '#storage/keyspace/libraries.ts';
+import { mergeScripts, SCRIPTS_LEVEL } from '#storage/keyspace/stored-scripts.ts';
 import { encodeMigrationEntry } from '#protocol/slots/entries.ts';
 import { encodeFrame, type MigrationFrame } from '#node/migration/frames.ts';
 import type { MigrationHost } from '#node/migration/host.ts';
@@ -13,7 +13,7 @@ import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberOptions, MemberPorts } from '#node/shard/options.ts';
 import { PEER_FRAME_MIGRATION, type Peers } from '#node/shard/ports.ts';
-import { KIND_MIGRATION, KIND_MIGRATION_PIECE } from '#node/feed/payload.ts';
+import { KIND_MIGRATION, KIND_MIGRATION_PIECE } from '#storage/feed/payload.ts';
 import type { Proposals } from '#node/shard/replication/proposals.ts';
 
 interface MigratingMember

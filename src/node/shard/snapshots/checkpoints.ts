@@ -8,7 +8,7 @@
  * entry. So are the settings and the membership in the file's header.
  */
 import { invariant } from '#base/invariant.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import type { SnapshotMeta } from '#node/raft/snapshot.ts';
 import type { MemberIdentity } from '#node/shard/identity.ts';
@@ -23,7 +23,7 @@ import {
   KIND_CHECKPOINT,
   KIND_DIGEST,
   type Settings,
-} from '#node/feed/payload.ts';
+} from '#storage/feed/payload.ts';
 import type { Ownership } from '#node/shard/slots/ownership.ts';
 import type { VectorStore } from '#node/vectors/store.ts';
 import { newestSnapshot, Restore } from './restore.ts';

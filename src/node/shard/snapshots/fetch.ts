@@ -16,8 +16,8 @@ import {
   type SnapshotFiles,
   type SnapshotSink,
 } from '#node/shard/ports.ts';
-import type { SnapshotHead } from '#node/snapshot/format.ts';
-import { SnapshotReader } from '#node/snapshot/reader.ts';
+import type { SnapshotHead } from '#storage/snapshot/format.ts';
+import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { encodeSnapshotFrame, type SnapshotFrame } from './frames.ts';
 
 /**

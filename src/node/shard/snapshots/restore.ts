@@ -2,11 +2,11 @@
  * Loads a snapshot file into the keyspace in small steps, so that the member can keep replicating and voting meanwhile.
  */
 import { invariant } from '#base/invariant.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { SnapshotMeta } from '#node/raft/snapshot.ts';
 import type { SnapshotFile, SnapshotFiles } from '#node/shard/ports.ts';
-import type { SnapshotHead } from '#node/snapshot/format.ts';
-import { readSnapshotHead, SnapshotReader } from '#node/snapshot/reader.ts';
+import type { SnapshotHead } from '#storage/snapshot/format.ts';
+import { readSnapshotHead, SnapshotReader } from '#storage/snapshot/reader.ts';
 import type { VectorStore } from '#node/vectors/store.ts';
 
 /** The bytes loaded in one step: about three milliseconds for small keys. */

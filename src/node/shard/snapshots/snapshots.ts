@@ -19,15 +19,15 @@
  */
 import { ByteWriter } from '#base/bytes.ts';
 import type { Clock } from '#base/clock.ts';
-import type { Keyspace } from '#node/keyspace/keyspace.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { SnapshotMeta } from '#node/raft/snapshot.ts';
 import { MissedTicks } from '#node/shard/missed-ticks.ts';
 import { type Peers, PEER_FRAME_SNAPSHOT } from '#node/shard/ports.ts';
 import type { SnapshotFile, SnapshotFiles, SnapshotSink } from '#node/shard/ports.ts';
 import type { FormatNegotiation } from '#node/shard/replication/format-negotiation.ts';
-import type { CheckpointDigest } from '#node/feed/payload.ts';
-import { readVersion, type SnapshotHead } from '#node/snapshot/format.ts';
-import { SnapshotWriter } from '#node/snapshot/writer.ts';
+import type { CheckpointDigest } from '#storage/feed/payload.ts';
+import { readVersion, type SnapshotHead } from '#storage/snapshot/format.ts';
+import { SnapshotWriter } from '#storage/snapshot/writer.ts';
 import type { VectorStore } from '#node/vectors/store.ts';
 import { type Fetched, SnapshotFetch } from './fetch.ts';
 import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotFrame } from './frames.ts';

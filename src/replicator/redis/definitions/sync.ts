@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import { pause } from '#backup/companion/wait.ts';
 import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
-import { EFFECT, EffectWriter } from '#node/keyspace/effects/effects.ts';
+import { EFFECT, EffectWriter } from '#storage/keyspace/effects/effects.ts';
 import { storedCatalog, type StoredIndex } from '#node/search/catalog/catalog.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Finding, Problem } from '#protocol/replicator/status.ts';

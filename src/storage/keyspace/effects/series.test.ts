@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import { fromLatin1 } from '#base/bytes.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { COMPACT_LEVEL, EFFECT, MAX_SERIES_COUNT } from './effects.ts';
+import { EffectReader } from './reader.ts';
+
+/** Runs `change` as one command, checks that a replica gets the same data, and returns the logged ops. */
+function opsOf(change: (primary: Driver) => void, level = COMPACT_LEVEL): number[] {
+  const [primary, replica] = [new Driver('primary'), new Driver('replica')];
+  primary.keyspace.setEffectLevel(level);
+  change(primary);
+  primary.keyspace.setEffectLevel(0);
+  const effects = primary.takeEffects();
+  replica.keyspace.apply(effects, 0, effects.length);
+  expect(replica.keyspace.digest()).toBe(primary.keyspace.digest());
+  const reader = new EffectReader();
+  const ops: number[] = [];
+  for (reader.open(effects, 0, effects.length); reader.next(); ) ops.push(reader.op);
+  return ops;
+}
+
+test('a series ends at another key, at an effect on a whole key, and when it is full', () => {
+  const ops = opsOf((primary) => {
+    for (const [at, key] of ['a', 'a', 'a', 'b', 'a'].entries()) primary.setAdd(key, `${at}`);
+    primary.delete('a');
+    for (let at = 0; at < MAX_SERIES_COUNT + 2; at++) primary.push('a', false, 'x');
+  });
+  const { setAdd, series, listPush } = EFFECT;
+  expect(ops).toEqual([setAdd, series, setAdd, setAdd, EFFECT.delete, listPush, series, series]);
+});
+
+test.each([
+  [COMPACT_LEVEL, [EFFECT.sortedSetRemoveRange]],
+  [COMPACT_LEVEL - 1, [EFFECT.sortedSetRemove, EFFECT.sortedSetRemove, EFFECT.sortedSetRemove]],
+])('at format level %i, a range among equal scores is logged as %j', (level, expected) => {
+  const ops = opsOf((primary) => {
+    for (const member of 'abcdef') primary.sortedSetAdd('z', 1, member);
+    primary.set('other', '', 0);
+    primary.find('z');
+    primary.keyspace.sortedSets.removeRanks(fromLatin1('z'), 0, 1, 2, 3);
+    expect(primary.find('z')?.value).toMatchObject({
+      scores: new Map(['a', 'b', 'f'].map((member) => [member, 1])),
+    });
+  }, level);
+  expect(ops.slice(ops.indexOf(EFFECT.set) + 1)).toEqual(expected);
+});

@@ -1,0 +1,283 @@
+/**
+ * Chooses the keys to evict when memory is full (`maxmemory-policy`). The primary deletes them and logs ordinary delete
+ * effects, so replicas never choose.
+ *
+ * Under the LRU and LFU policies, random samples feed a small pool of the best candidates, as in Redis. The best
+ * candidate is evicted unless an access since the sampling has lowered its score. A few samples per eviction thus
+ * approximate the order of all keys. The pool identifies keys by slot and hash, because records can move. The random
+ * policies need no pool, and `volatile-ttl` normally takes the first key of the expiry heap. Choosing a key allocates
+ * nothing.
+ */
+import { ByteRange } from '#base/byte-range.ts';
+import { Prng } from '#base/prng.ts';
+import { DATABASE_MAP_TABLE, TABLE_COUNT, tableOf } from '#storage/keyspace/databases.ts';
+import { EFFECT } from '#storage/keyspace/effects/effects.ts';
+import type { SlotIndex } from '#storage/keyspace/slot-index.ts';
+import type { Store } from '#storage/keyspace/store.ts';
+
+export const EVICTION_POLICIES = [
+  'volatile-lru',
+  'volatile-lfu',
+  'volatile-random',
+  'volatile-ttl',
+  'allkeys-lru',
+  'allkeys-lfu',
+  'allkeys-random',
+  'noeviction',
+] as const;
+
+export type EvictionPolicy = (typeof EVICTION_POLICIES)[number];
+
+/** Size of the candidate pool. */
+const POOL_SIZE = 16;
+/** The key counts of the slots are refreshed after this many samples. */
+const SAMPLES_PER_RECOUNT = 4096;
+/** Limit on retries, which skip slots that have become empty and records of dropped slots. */
+const MAX_ATTEMPTS = 64;
+
+export interface EvictionRules {
+  readonly policy: EvictionPolicy;
+  /** Number of keys that are sampled for each eviction. */
+  readonly samples: number;
+  /** `lfu-log-factor` and `lfu-decay-time`: see access-times.ts. */
+  readonly logFactor: number;
+  readonly decayMinutes: number;
+}
+
+/** True if `name` is a valid eviction policy. */
+export function isEvictionPolicy(name: string): name is EvictionPolicy {
+  return (EVICTION_POLICIES as readonly string[]).includes(name);
+}
+
+type EvictionStore = Pick<
+  Store,
+  | 'accessTimes'
+  | 'expiryOf'
+  | 'forget'
+  | 'goToDue'
+  | 'index'
+  | 'locateUnchecked'
+  | 'memory'
+  | 'record'
+  | 'records'
+  | 'removeFor'
+  | 'table'
+>;
+
+export class Eviction {
+  readonly #store: EvictionStore;
+  readonly #statistics: { evicted: number };
+  #samples = 5;
+  readonly #random: Prng;
+  #policy: EvictionPolicy = 'noeviction';
+  /** If true, only keys with an expiry are evicted. */
+  #onlyVolatile = false;
+
+  // The candidate pool, sorted by eviction score. The last entry is evicted first.
+  readonly #scores = new Float64Array(POOL_SIZE);
+  readonly #slots = new Int32Array(POOL_SIZE);
+  readonly #hashes = new Int32Array(POOL_SIZE);
+  #count = 0;
+
+  /** Cumulative key counts by slot, as of the last refresh. */
+  readonly #sums = new Int32Array(TABLE_COUNT);
+  #index: SlotIndex | null = null;
+  #samplesLeft = 0;
+
+  /** The slot of the record that was sampled. */
+  #slot = 0;
+  readonly #key = new ByteRange();
+  readonly #address = new Int32Array(1);
+  readonly #hash = new Int32Array(1);
+
+  /** @param statistics counts the evicted keys. */
+  constructor(store: EvictionStore, statistics: { evicted: number }, seed: number) {
+    this.#store = store;
+    this.#statistics = statistics;
+    this.#random = new Prng(seed);
+  }
+
+  /** True under the `noeviction` policy. */
+  get isOff(): boolean {
+    return this.#policy === 'noeviction';
+  }
+
+  /** True if the policy permits evicting some key. */
+  get hasCandidates(): boolean {
+    const { index } = this.#store;
+    const keyCount = index.size - index.counts[DATABASE_MAP_TABLE];
+    return !this.isOff && (this.#onlyVolatile ? index.expiringCount : keyCount) > 0;
+  }
+
+  set rules({ policy, samples, logFactor, decayMinutes }: EvictionRules) {
+    const { accessTimes } = this.#store;
+    accessTimes.logFactor = logFactor;
+    accessTimes.decayMinutes = decayMinutes;
+    this.#samples = Math.max(1, samples);
+    if (policy === this.#policy) return;
+    this.#policy = policy;
+    this.#onlyVolatile = policy.startsWith('volatile');
+    this.#count = 0;
+    accessTimes.counting = policy.endsWith('lfu');
+  }
+
+  /** Evicts up to `maxKeys` keys, until usage is at most `limitBytes`. Returns false if no key is evictable. */
+  slice(limitBytes: number, maxKeys: number): boolean {
+    const { memory } = this.#store;
+    for (let left = maxKeys; left > 0 && memory.usedBytes > limitBytes; left--) {
+      if (!this.#evictOne()) return false;
+    }
+    return true;
+  }
+
+  #evictOne(): boolean {
+    if (this.#choose() === 0) return false;
+    this.#statistics.evicted++;
+    this.#store.removeFor(EFFECT.delete, 'evicted');
+    return true;
+  }
+
+  /** Locates and returns the record to evict; 0 if there is none. */
+  #choose(): number {
+    if (!this.hasCandidates) return 0;
+    switch (this.#policy) {
+      case 'volatile-ttl':
+        return this.#goToFirstDue();
+      case 'allkeys-random':
+      case 'volatile-random':
+        return this.#goToAny();
+      default:
+        return this.#goToWorst();
+    }
+  }
+
+  #goToAny(): number {
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+      const record = this.#sample();
+      if (record !== 0 && this.#goTo(record)) return record;
+    }
+    return 0;
+  }
+
+  #goToFirstDue(): number {
+    const store = this.#store;
+    while (store.goToDue(Infinity)) {
+      if (store.record === 0) continue;
+      if (store.expiryOf(store.record) !== 0) return store.record;
+      // This hash has only field expiry and would stay at the top of the heap.
+      break;
+    }
+    return this.#goToWorst();
+  }
+
+  /** Locates a record. Returns false if its slot was dropped, so that it remains only in the heap. */
+  #goTo(record: number): boolean {
+    const store = this.#store;
+    const key = this.#key;
+    store.records.keyOf(record, key);
+    store.forget();
+    return store.locateUnchecked(key.bytes, key.start, key.end) === record;
+  }
+
+  #goToWorst(): number {
+    for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+      for (let i = 0; i < this.#samples; i++) this.#addCandidate(this.#sample());
+      while (this.#count > 0) {
+        const at = --this.#count;
+        const record = this.#find(this.#slots[at], this.#hashes[at]);
+        if (record === 0 || this.#scoreOf(record) < this.#scores[at]) continue;
+        if (this.#goTo(record)) return record;
+      }
+    }
+    return 0;
+  }
+
+  /** Returns the evictable record with this key hash in the slot, or 0. */
+  #find(slot: number, hash: number): number {
+    const { table, index } = this.#store;
+    this.#address[0] = index.rootOf(slot);
+    this.#hash[0] = hash;
+    table.prefetch(this.#address, this.#hash, 1);
+    const [record] = this.#address;
+    const isEvictable = record !== 0 && (!this.#onlyVolatile || this.#store.expiryOf(record) !== 0);
+    return isEvictable ? record : 0;
+  }
+
+  #scoreOf(record: number): number {
+    if (this.#policy === 'volatile-ttl') return -this.#store.expiryOf(record);
+    return this.#store.accessTimes.evictionScoreOf(record);
+  }
+
+  /**
+   * Adds the record to the pool unless it is already there. In a full pool it replaces a candidate with a lower score.
+   */
+  #addCandidate(record: number): void {
+    if (record === 0) return;
+    const score = this.#scoreOf(record);
+    const scores = this.#scores;
+    const slots = this.#slots;
+    const hashes = this.#hashes;
+    if (this.#count === POOL_SIZE && score <= scores[0]) return;
+    const hash = this.#store.table.entryHash(record);
+    const slot = this.#slot;
+    for (let i = 0; i < this.#count; i++) if (hashes[i] === hash && slots[i] === slot) return;
+    let at: number;
+    if (this.#count < POOL_SIZE) {
+      for (at = this.#count++; at > 0 && scores[at - 1] > score; at--) this.#move(at - 1, at);
+    } else {
+      for (at = 0; at + 1 < POOL_SIZE && scores[at + 1] < score; at++) this.#move(at + 1, at);
+    }
+    scores[at] = score;
+    slots[at] = slot;
+    hashes[at] = hash;
+  }
+
+  #move(from: number, to: number): void {
+    this.#scores[to] = this.#scores[from];
+    this.#slots[to] = this.#slots[from];
+    this.#hashes[to] = this.#hashes[from];
+  }
+
+  /** Returns an approximately uniform random evictable record, or 0. Sets `#slot` to its slot. */
+  #sample(): number {
+    const { table, index, records } = this.#store;
+    const random = this.#random;
+    if (this.#onlyVolatile) {
+      const { heap } = index;
+      if (heap.size === 0) return 0;
+      const record = heap.recordAt(random.below(heap.size));
+      if (this.#store.expiryOf(record) === 0) return 0;
+      const key = this.#key;
+      records.keyOf(record, key);
+      this.#slot = tableOf(key.bytes, key.start, key.end);
+      return record;
+    }
+    if (this.#samplesLeft === 0 || this.#index !== index) this.#countKeys();
+    this.#samplesLeft--;
+    const sums = this.#sums;
+    const wanted = random.below(Math.max(1, sums[TABLE_COUNT - 1]));
+    let low = 0;
+    let high = TABLE_COUNT - 1;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (sums[middle] > wanted) high = middle;
+      else low = middle + 1;
+    }
+    this.#slot = low;
+    const record = table.random(index.rootOf(low), random);
+    if (record === 0) this.#samplesLeft = 0;
+    return record;
+  }
+
+  #countKeys(): void {
+    const { index } = this.#store;
+    this.#index = index;
+    this.#samplesLeft = SAMPLES_PER_RECOUNT;
+    let sum = 0;
+    for (let slot = 0; slot < TABLE_COUNT; slot++) {
+      // The database map is not a client key and is never evicted.
+      if (slot !== DATABASE_MAP_TABLE) sum += index.counts[slot];
+      this.#sums[slot] = sum;
+    }
+  }
+}

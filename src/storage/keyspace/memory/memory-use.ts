@@ -1,0 +1,146 @@
+/**
+ * Accounts for the memory of keys, values and function libraries, for `maxmemory`, INFO and MEMORY USAGE.
+ *
+ * Deleted or replaced data counts as free immediately, although it stays allocated until its batch is committed, no
+ * snapshot in progress needs it, and background freeing (lazy-free.ts) has reached it. The size of a large collection
+ * is estimated.
+ */
+import type { Arena } from '#storage/data/arena.ts';
+import { TYPE_STRING } from '#storage/keyspace/record.ts';
+import type { Records } from '#storage/keyspace/records.ts';
+import type { SlotIndex } from '#storage/keyspace/slot-index.ts';
+import type { RecordReader } from '#storage/keyspace/transfer/record-reader.ts';
+import type { LazyFree } from './lazy-free.ts';
+
+/** A key's share of the index: an eight-byte entry in tables that are 40 to 80% full. */
+const INDEX_BYTES = 13;
+/** Elements that one command frees to get below the limit (about half a millisecond), and the step size. */
+const MAX_FREED = 2000;
+const FREED_IN_A_STEP = 50;
+/** Deleted data may exceed the limit by this fraction. Beyond that, a command frees as much as necessary. */
+const DEAD_SHARE = 0.25;
+/** Extra allowance for evicted data. Without it, uncommitted evictions alone could exceed a small limit. */
+const DEAD_BYTES = 16 * 1024 * 1024;
+/**
+ * Chunks that are still free when writes are refused, for work in progress: a 1 GiB command may need 256, and a
+ * replica's fragmentation differs from its primary's.
+ */
+const SPARE_CHUNKS = 288;
+
+/**
+ * Below this limit all writes are refused. This matches Redis, which uses more even when empty, so a limit of 1 forbids
+ * writes.
+ */
+const MIN_LIMIT_BYTES = 1024;
+
+/** The most that keys and values may take together with those that are deleted but not freed yet. */
+export function maxHeldBytes(limitBytes: number): number {
+  return limitBytes * (1 + DEAD_SHARE) + DEAD_BYTES;
+}
+
+/** Data and the unused memory between its blocks may reach this multiple of `maxmemory`, as the budget assumes. */
+export const MAX_RESIDENT_RATIO = 1.25;
+
+/** The parts of the store that hold memory. */
+interface MemoryStore {
+  readonly arena: Arena;
+  readonly records: Records;
+  readonly reader: RecordReader;
+  readonly index: SlotIndex;
+  readonly stagedIndex: SlotIndex | null;
+  readonly libraries: { readonly bytes: number };
+  readonly lazyFree: Pick<LazyFree, 'deadBytes' | 'freeSlice'>;
+  readonly undo: { readonly deadBytes: number };
+  readonly large: { readonly deadBytes: number };
+}
+
+export class MemoryUse {
+  /** The memory of search indexes, which is outside the arena. */
+  searchIndexBytes = 0;
+  /** The memory that search indexes hold beyond that. */
+  unusedIndexBytes = 0;
+  readonly #store: MemoryStore;
+  /** The arena bytes of an empty key index. */
+  readonly #emptyBytes: number;
+  /** Arena bytes that belong to no key, minus the memory that staged keys use outside the arena. */
+  #baseBytes: number;
+
+  constructor(store: MemoryStore) {
+    this.#store = store;
+    this.#emptyBytes = store.arena.usedBytes;
+    this.#baseBytes = this.#emptyBytes;
+  }
+
+  /** Updates the accounting after the staged keys changed. They count like all other keys. */
+  stagedChanged(): void {
+    const { arena, stagedIndex } = this.#store;
+    this.#baseBytes = this.#emptyBytes;
+    if (stagedIndex === null) return;
+    this.#baseBytes += arena.capacity(stagedIndex.roots) - stagedIndex.heap.memoryBytes;
+  }
+
+  /** Estimates the memory of `count` live keys. */
+  ofKeys(count: number): number {
+    const { arena, index, stagedIndex } = this.#store;
+    const all = index.size + (stagedIndex === null ? 0 : stagedIndex.size);
+    return Math.floor((arena.usedBytes - this.deadBytes) * (count / all));
+  }
+
+  /** All allocated bytes, including deleted data that is not freed yet. */
+  get heldBytes(): number {
+    const { arena, index, libraries } = this.#store;
+    const outsideArena = index.heap.memoryBytes + libraries.bytes + this.searchIndexBytes;
+    return arena.usedBytes + outsideArena - this.#baseBytes;
+  }
+
+  /** Bytes of deleted data that is not freed yet. */
+  get deadBytes(): number {
+    const { lazyFree, undo, large } = this.#store;
+    return lazyFree.deadBytes + undo.deadBytes + large.deadBytes;
+  }
+
+  /** Bytes of live keys and values. */
+  get usedBytes(): number {
+    return Math.max(0, this.heldBytes - this.deadBytes);
+  }
+
+  /**
+   * True if keys and values use at most `limitBytes`. Called before each command that allocates memory. If too much
+   * memory is held, it frees deleted data itself, so that writers cannot outpace the background slices. Regardless of
+   * the limit, it returns false if the arena is running out of addresses.
+   */
+  isWithin(limitBytes: number): boolean {
+    if (limitBytes < MIN_LIMIT_BYTES) return false;
+    if (this.#store.arena.chunksLeft < SPARE_CHUNKS) {
+      this.#store.lazyFree.freeSlice(MAX_FREED);
+      if (this.#store.arena.chunksLeft < SPARE_CHUNKS) return false;
+    }
+    if (this.heldBytes <= limitBytes) return true;
+    const { lazyFree } = this.#store;
+    const maxHeld = limitBytes * (1 + DEAD_SHARE);
+    for (let freed = 0; freed < MAX_FREED || this.heldBytes > maxHeld; freed += FREED_IN_A_STEP) {
+      if (!lazyFree.freeSlice(FREED_IN_A_STEP) || this.heldBytes <= limitBytes) break;
+    }
+    return this.usedBytes <= limitBytes && this.heldBytes <= maxHeld;
+  }
+
+  /** True if a command may allocate after evicting keys. The evicted data may be held until its batch is committed. */
+  canAllocateAfterEviction(limitBytes: number): boolean {
+    if (this.#store.arena.chunksLeft < SPARE_CHUNKS) return false;
+    return this.heldBytes <= maxHeldBytes(limitBytes);
+  }
+
+  /** Bytes that a record takes, with its value. */
+  ofRecord(record: number): number {
+    const { arena, reader } = this.#store;
+    const own = arena.capacity(record);
+    const type = this.#store.records.typeOf(record);
+    if (type === TYPE_STRING) return own;
+    return own + reader.values.memoryBytes(type, this.#store.records.rootOf(record));
+  }
+
+  /** Bytes that a key takes, with its value and its share of the index. */
+  ofKey(record: number): number {
+    return this.ofRecord(record) + INDEX_BYTES;
+  }
+}

@@ -1,0 +1,45 @@
+/**
+ * The key index: one hash table of keys for each slot of database 0 and one for each other database, with their key
+ * counts and the heap of expiry times. Counting, listing or deleting a slot or database therefore touches only its own
+ * tables. FLUSHALL replaces the whole index.
+ *
+ * Invariants: `size` is the sum of `counts`, and `expiringCount` is the sum of `expiring`. A record in the index is in
+ * the heap if and only if it has an expiry or is a hash that is scheduled for field expiry. The heap may also hold
+ * records of deleted slots and databases that are not freed yet.
+ */
+import type { Arena } from '#storage/data/arena.ts';
+import type { Table } from '#storage/data/table.ts';
+import { TABLE_COUNT } from './databases.ts';
+import { ExpiryHeap } from './memory/expiry-heap.ts';
+
+/** Bytes of the root of a table. */
+export const TABLE_ROOT_BYTES = 16;
+
+export class SlotIndex {
+  /** The block of all roots. */
+  readonly roots: number;
+  readonly counts = new Int32Array(TABLE_COUNT);
+  readonly expiring = new Int32Array(TABLE_COUNT);
+  readonly heap: ExpiryHeap;
+  size = 0;
+  expiringCount = 0;
+
+  constructor(arena: Arena, table: Table) {
+    this.roots = arena.alloc(TABLE_COUNT * TABLE_ROOT_BYTES);
+    this.heap = new ExpiryHeap(arena);
+    for (let slot = 0; slot < TABLE_COUNT; slot++) table.initialize(this.rootOf(slot));
+  }
+
+  /** Sets a table's number of keys and number of keys with an expiry. */
+  setCounts(table: number, count: number, expiring: number): void {
+    this.size += count - this.counts[table];
+    this.counts[table] = count;
+    this.expiringCount += expiring - this.expiring[table];
+    this.expiring[table] = expiring;
+  }
+
+  /** The root of a slot's table. */
+  rootOf(slot: number): number {
+    return this.roots + slot * (TABLE_ROOT_BYTES / 8);
+  }
+}

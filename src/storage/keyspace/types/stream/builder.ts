@@ -1,0 +1,13 @@
+/** Builds a stream from a snapshot or a RESTORE payload. */
+import type { ByteRange } from '#base/byte-range.ts';
+import { readPart } from '#storage/data/stream/parts.ts';
+import { ValueBuilder } from '#storage/keyspace/types/value-builder.ts';
+
+export class StreamBuilder extends ValueBuilder {
+  override addPart(part: ByteRange): boolean {
+    const { stream } = this.store.values;
+    stream.open(this.root);
+    this.count(this.root);
+    return readPart(stream, part);
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * Writes and reads the payload of DUMP and RESTORE: the type, the value, the RDB version (2 bytes) and a CRC-64 of all
+ * preceding bytes (8 bytes).
+ */
+import type { ByteWriter } from '#base/bytes.ts';
+import { viewOf } from '#base/copy.ts';
+import { Budget } from '#storage/json/limits.ts';
+import { Crc64 } from './crc64.ts';
+import { UnsupportedValueError } from './damage.ts';
+import { describeUnsupported, isValkey, typeOf } from './dialect.ts';
+import { RdbInput } from './input.ts';
+import { readDocument, visitPages } from './modules/json-reader.ts';
+import { JSON_MODULE, readModuleType } from './modules/framing.ts';
+import { readValue, type ValueVisitor } from './value-reader.ts';
+import { RDB_TYPE } from './value-types.ts';
+
+/** The RDB version of Redis 4.0. A server rejects a payload whose version is higher than its own. */
+const WRITTEN_VERSION = 8;
+const VERSION_BYTES = 2;
+export const FOOTER_BYTES = 10;
+/** Since Redis 8.6, this opcode precedes a value to which modules have attached metadata. */
+const KEY_METADATA = 243;
+
+/** Appends the version and the checksum to the payload in `out`. */
+export function endPayload(out: ByteWriter, version = WRITTEN_VERSION): void {
+  out.uint16(version);
+  const crc = new Crc64();
+  crc.add(out.bytes, 0, out.length);
+  out.uint32(crc.low >>> 0);
+  out.uint32(crc.high >>> 0);
+}
+
+/**
+ * Returns whether bytes[start, end) is a payload with a valid checksum. Unlike Redis, Holdfast accepts any version: a
+ * newer encoding has its own type number, which the reader rejects as unknown.
+ */
+export function isPayload(bytes: Uint8Array, start: number, end: number): boolean {
+  const footer = end - FOOTER_BYTES;
+  const view = viewOf(bytes);
+  if (footer < start) return false;
+  const checksum = footer + VERSION_BYTES;
+  const crc = new Crc64();
+  crc.add(bytes, start, checksum);
+  return (
+    view.getInt32(checksum, true) === crc.low && view.getInt32(checksum + 4, true) === crc.high
+  );
+}
+
+/**
+ * Reads the value of a payload. Throws DamagedError, TooLargeError or UnsupportedValueError.
+ * @param longestStringBytes the maximum length of a decompressed string.
+ */
+export function readPayload(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  to: ValueVisitor,
+  longestStringBytes?: number,
+): void {
+  const input = new RdbInput(bytes, start, end - FOOTER_BYTES, longestStringBytes);
+  const version = input.view.getUint16(end - FOOTER_BYTES, true);
+  const code = input.uint8();
+  const type = typeOf(code, version);
+  const module = type === RDB_TYPE.module ? readModuleType(input) : null;
+  if (module?.name === JSON_MODULE) {
+    to.begin(JSON_MODULE, false);
+    visitPages(readDocument(input, module.version, new Budget(), longestStringBytes), to);
+    return;
+  }
+  const unsupported =
+    code === KEY_METADATA && !isValkey(version)
+      ? 'a value with module metadata'
+      : describeUnsupported(type, version);
+  if (unsupported !== null) throw new UnsupportedValueError(unsupported);
+  readValue(input, type, to);
+}
