@@ -19,20 +19,20 @@ const MEMBER = 'node/main';
 /** The modules that every command passes through. The build rewrites their classes to use plain fields. */
 const HOT_MODULES = [
   'base',
-  'node/commands',
+  'engine/commands',
   'storage/data',
   'storage/feed',
   'storage/json',
   'storage/keyspace',
-  'node/lua',
+  'engine/lua',
   'node/raft',
   'protocol/log',
   'protocol/resp',
-  'node/search',
+  'engine/search',
   'node/session',
   'node/shard',
   'storage/snapshot',
-  'node/vectors',
+  'engine/vectors',
 ];
 
 /** Entry points that keep their path in dist/, because they or files next to them are located by path. */
@@ -60,7 +60,7 @@ const BEFORE_PACKAGES = ['operator/pki/reflection'];
 type WasmNeed = 'required' | 'optional';
 
 /** Files that are copied unchanged. */
-const ASSETS = ['node/lua/lua.wasm', 'node/lua/LICENSES.txt', 'node/vectors/vectors.wasm'];
+const ASSETS = ['engine/lua/lua.wasm', 'engine/lua/LICENSES.txt', 'engine/vectors/vectors.wasm'];
 /** Copied if this system could build it. The Dockerfile and the release check that it exists. */
 const NATIVE_MODULE = 'node/io/native/io.node';
 
@@ -77,10 +77,10 @@ const PACKAGE = {
   imports: {
     '#backup/*.ts': './backup/*.js',
     '#console/static/*': './console/static/*',
+    '#engine/*.wasm': './engine/*.wasm',
     '#local/*.ts': './local/*.js',
     '#node/*.node': './node/*.node',
     '#node/*.ts': './node/*.js',
-    '#node/*.wasm': './node/*.wasm',
     '#operator/*.ts': './operator/*.js',
     '#replicator/*.ts': './replicator/*.js',
   },

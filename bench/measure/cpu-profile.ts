@@ -46,7 +46,8 @@ export function idlePart(profile: CpuProfile): number {
 }
 
 export function moduleOf(url: string, functionName: string): string {
-  const [, moduleName] = /\/src\/(base|(?:node|operator)\/[^/]+)(?:\/|$)/.exec(url) ?? [];
+  const [, moduleName] =
+    /\/src\/(base|(?:engine|node|protocol|storage)\/[^/]+)(?:\/|$)/.exec(url) ?? [];
   if (moduleName !== undefined) return moduleName === 'base' ? '#base' : `#${moduleName}`;
   if (url.endsWith('/dist/node/main.js')) return 'all modules, bundled in one file';
   if (url.startsWith('node:')) return "Node's own JavaScript";

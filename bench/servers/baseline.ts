@@ -6,7 +6,7 @@ import type { Ratio } from '#bench/load/comparison.ts';
 import type { HoldfastOptions } from './holdfast.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
-const WASM_PROGRAMS = ['src/node/lua/lua.wasm', 'src/node/vectors/vectors.wasm'];
+const WASM_PROGRAMS = ['lua/lua.wasm', 'vectors/vectors.wasm'];
 
 export interface Baseline {
   /** The abbreviated commit hash. */
@@ -32,7 +32,10 @@ export function buildBaseline(commit: string, folder: string): Baseline {
   execFileSync('git', ['archive', '--output', archive, commit], { cwd: ROOT });
   execFileSync('tar', ['-xf', archive], { cwd: folder });
   symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
-  for (const path of WASM_PROGRAMS) cpSync(join(ROOT, path), join(folder, path));
+  // Earlier commits have these modules in the member's folder.
+  const home = existsSync(join(folder, 'src/engine')) ? 'src/engine' : 'src/node';
+  for (const path of WASM_PROGRAMS)
+    cpSync(join(ROOT, 'src/engine', path), join(folder, home, path));
   const nativeBuild = join(folder, 'tools/build/native/main.ts');
   if (existsSync(nativeBuild)) execFileSync(process.execPath, [nativeBuild]);
   const bundler = join(ROOT, 'node_modules/.bin/rolldown');

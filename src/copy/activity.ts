@@ -78,7 +78,7 @@ async function areWrites(
   const reply = client.call<([string, string, string[]] | null)[]>(address, 0, command);
   const specs = await orNull(reply, /^NOPERM/);
   if (specs !== null) return specs.map((spec) => spec?.[2].includes('write') === true);
-  const { admittedCommands } = await import('#node/commands/table.ts');
+  const { admittedCommands } = await import('#engine/commands/table.ts');
   const table = new Map(admittedCommands(true, '7.3').map((spec) => [spec.name, spec]));
   return names.map((name) => {
     const [parent, child] = name.toLowerCase().split('|');

@@ -3,7 +3,7 @@
  * IDLETIME. Each command runs once on an existing key and once on a missing key.
  */
 import { expect, test } from 'vitest';
-import { Engine } from '#node/commands/testing/engine.ts';
+import { Engine } from '#engine/commands/testing/engine.ts';
 import { RedisConnection, startRedis } from './redis-server.ts';
 
 /**

@@ -5,8 +5,8 @@
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { MODULE_COMMANDS } from '#protocol/acl/redis-commands.ts';
-import { CommandIndex } from '#node/commands/command-index.ts';
-import { COMMANDS } from '#node/commands/table.ts';
+import { CommandIndex } from '#engine/commands/command-index.ts';
+import { COMMANDS } from '#engine/commands/table.ts';
 import { TestHost } from '#node/session/testing/host.ts';
 import { ORACLES, type OracleName } from './oracles.ts';
 import { type Plain, readPlain, textOf } from './plain-reply.ts';

@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
-import { Engine } from '#node/commands/testing/engine.ts';
+import { Engine } from '#engine/commands/testing/engine.ts';
 import { JSON_TYPE_NAME, VALUE_TYPES } from '#storage/keyspace/record.ts';
 import { drawSamples } from '#storage/rdb/testing/forms.ts';
 import { normalize } from './compare.ts';

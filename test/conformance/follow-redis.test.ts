@@ -1,7 +1,7 @@
 /** Follows real Redis and Valkey servers with a real replicator and real members. */
 import { rm } from 'node:fs/promises';
 import { assert, expect, test } from 'vitest';
-import { admittedCommands } from '#node/commands/table.ts';
+import { admittedCommands } from '#engine/commands/table.ts';
 import { Receiver } from '#replicator/redis/receiver.ts';
 import { Spool } from '#replicator/spool/spool.ts';
 import { follow, type Follower, run, startTestSource } from './following.ts';

@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
-import { Engine } from '#node/commands/testing/engine.ts';
+import { Engine } from '#engine/commands/testing/engine.ts';
 import { formatEventClasses, parseEventClasses } from '#storage/keyspace/key-events.ts';
 import { REPLAYS } from './compare.ts';
 import { Draw, type Line } from './draw.ts';

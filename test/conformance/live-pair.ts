@@ -3,8 +3,8 @@
  * observed. Unlike side-by-side.ts, this includes the member's clocks and its handling of CLIENT PAUSE.
  */
 import { afterAll, beforeAll, expect } from 'vitest';
-import { CommandIndex } from '#node/commands/command-index.ts';
-import { COMMANDS } from '#node/commands/table.ts';
+import { CommandIndex } from '#engine/commands/command-index.ts';
+import { COMMANDS } from '#engine/commands/table.ts';
 import { clusterForTests } from '../wire/cluster.ts';
 import { hasServer, type ServerName } from './oracles.ts';
 import { RedisConnection, type RedisServer, startStandalone } from './redis-server.ts';

@@ -5,8 +5,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
-import { LuaEngine, type LuaHost } from '#node/lua/engine.ts';
-import { luaProgram } from '#node/lua/testing/program.ts';
+import { LuaEngine, type LuaHost } from '#engine/lua/engine.ts';
+import { luaProgram } from '#engine/lua/testing/program.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 import { RedisConnection, type RedisServer, startRedis } from './redis-server.ts';
 

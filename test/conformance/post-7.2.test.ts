@@ -4,8 +4,8 @@
  */
 import { expect, onTestFinished, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
-import { CommandIndex } from '#node/commands/command-index.ts';
-import { admittedCommands } from '#node/commands/table.ts';
+import { CommandIndex } from '#engine/commands/command-index.ts';
+import { admittedCommands } from '#engine/commands/table.ts';
 import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { OPEN_USER, request, TestHost } from '#node/session/testing/host.ts';
 import { normalize, timesAgree } from './compare.ts';

@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
-import { Engine } from '#node/commands/testing/engine.ts';
+import { Engine } from '#engine/commands/testing/engine.ts';
 import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { Draw, KEYS, type Line } from './draw.ts';
 import { drawLine, FAMILIES } from './generate.ts';

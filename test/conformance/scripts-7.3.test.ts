@@ -1,9 +1,9 @@
 /** Compares the scripting features of engine version 7.3 with the servers that have them, and 7.2 with Redis 7.2. */
 import { createHash } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
-import { CommandIndex } from '#node/commands/command-index.ts';
-import { type CommandLevel, engineOf } from '#node/commands/server/version.ts';
-import { admittedCommands } from '#node/commands/table.ts';
+import { CommandIndex } from '#engine/commands/command-index.ts';
+import { type CommandLevel, engineOf } from '#engine/commands/server/version.ts';
+import { admittedCommands } from '#engine/commands/table.ts';
 import { OPEN_USER, TestHost } from '#node/session/testing/host.ts';
 import { hasServer, type ServerName } from './oracles.ts';
 import { RedisConnection, startStandalone } from './redis-server.ts';

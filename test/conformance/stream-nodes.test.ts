@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
-import { Engine } from '#node/commands/testing/engine.ts';
+import { Engine } from '#engine/commands/testing/engine.ts';
 import { RedisConnection, type RedisServer, startRedis } from './redis-server.ts';
 
 /** Values at the boundaries of Redis's integer encodings. */

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { invariant } from '#base/invariant.ts';
-import { Engine } from '#node/commands/testing/engine.ts';
+import { Engine } from '#engine/commands/testing/engine.ts';
 import { ask, pass } from './clients/ask.ts';
 import { NO_OBSERVER } from './observer.ts';
 import type { SimMember } from './parts/member.ts';

@@ -1,8 +1,8 @@
 /** Mutants (planted bugs) for search. Each breaks one guarantee, and `clients/search-clients.ts` must catch it. */
 import type { Mutant } from './mutants.ts';
 
-const READ_GUARD = 'src/node/search/distributed/read-guard.ts';
-const FAN_OUT = 'src/node/search/distributed/fan-out.ts';
+const READ_GUARD = 'src/engine/search/distributed/read-guard.ts';
+const FAN_OUT = 'src/engine/search/distributed/fan-out.ts';
 
 function mutant(name: string, file: string, find: string, replace: string): Mutant {
   return { name: `search: ${name}`, workload: 'search', patches: [{ file, find, replace }] };
@@ -35,13 +35,13 @@ export const SEARCH_MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     'the index does not catch up before a query',
-    'src/node/search/execution/query-context.ts',
+    'src/engine/search/execution/query-context.ts',
     'yield* this.#indexer.catchUp(this.budget);',
     '',
   ),
   mutant(
     'the index does not scan imported slots',
-    'src/node/search/index/search-index.ts',
+    'src/engine/search/index/search-index.ts',
     'backfill.request(first, end);',
     '',
   ),

@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { luaProgram } from '#node/lua/testing/program.ts';
+import { luaProgram } from '#engine/lua/testing/program.ts';
 
 const FUZZER = join(import.meta.dirname, '../fuzz/sessions/main.ts');
 

@@ -1,6 +1,6 @@
 /** A few simulator seeds for the quick tier. test/sim runs more seeds and the scripted scenarios. */
 import { expect, test } from 'vitest';
-import { luaProgram } from '#node/lua/testing/program.ts';
+import { luaProgram } from '#engine/lua/testing/program.ts';
 import { runSeed } from '../sim/run.ts';
 
 test.each([1, 2, 3, 4, 5])(

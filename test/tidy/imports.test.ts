@@ -65,7 +65,7 @@ test('no file is named utils, helpers, common or types', () => {
 });
 
 test('no folder outside commands has more than 21 source files', () => {
-  const files = sources().filter((file) => !/\.test\.ts$|^src\/node\/commands\//.test(file));
+  const files = sources().filter((file) => !/\.test\.ts$|^src\/engine\/commands\//.test(file));
   const folders = [...Map.groupBy(files, (file) => dirname(file))];
   expect(folders.filter(([, inside]) => inside.length > 21).map(([folder]) => folder)).toEqual([]);
 });

@@ -1,8 +1,8 @@
 /** Renders the command reference from the command table. */
 import { REDIS_COMMANDS } from '#protocol/acl/redis-commands.ts';
-import { type CommandEntry, CommandIndex } from '#node/commands/command-index.ts';
-import type { ArgumentDoc, CommandGroup } from '#node/commands/spec.ts';
-import { admittedCommands } from '#node/commands/table.ts';
+import { type CommandEntry, CommandIndex } from '#engine/commands/command-index.ts';
+import type { ArgumentDoc, CommandGroup } from '#engine/commands/spec.ts';
+import { admittedCommands } from '#engine/commands/table.ts';
 import { code, escaped, linkTo, page, table, title } from './markdown.ts';
 
 const GROUPS: Readonly<Record<CommandGroup, string>> = {
@@ -53,7 +53,7 @@ export function renderCommands(): string {
   ]);
   const contents = Object.values(GROUPS).map((heading) => linkTo(heading));
   return page([
-    title('Commands', 'src/node/commands'),
+    title('Commands', 'src/engine/commands'),
     INTRODUCTION,
     `Groups: ${contents.join(', ')}.`,
     ...sections,

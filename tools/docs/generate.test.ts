@@ -4,7 +4,7 @@ import { parse } from 'yaml';
 import { KINDS } from '#api/kinds.ts';
 import { REDIS_COMMANDS } from '#protocol/acl/redis-commands.ts';
 import { ROUTES } from '#node/admin/routes.ts';
-import { admittedCommands } from '#node/commands/table.ts';
+import { admittedCommands } from '#engine/commands/table.ts';
 import { renderAdminApi } from './admin-api.ts';
 import { PAGES, read } from './generate.ts';
 import { renderHelmValues, VALUES_FILE } from './helm-values.ts';

@@ -12,7 +12,7 @@ const LUA = {
   name: 'lua',
   version: '5.1.5',
   description:
-    'The Lua interpreter and libraries of Redis 7.0.15, with the patches in src/node/lua/shim',
+    'The Lua interpreter and libraries of Redis 7.0.15, with the patches in src/engine/lua/shim',
   licenses: [{ license: { id: 'MIT' } }],
 };
 

@@ -11,7 +11,7 @@ import { RELEASED_NAMES, TERMS } from './terms.ts';
 const THIRD_PARTY = [
   /(^|\/)LICENSE(S\.txt)?$/,
   /^package-lock\.json$/,
-  /^src\/node\/lua\/shim\/[\w-]+\.patch$/,
+  /^src\/engine\/lua\/shim\/[\w-]+\.patch$/,
   /^test\/conformance\/compatibility\/cases\.json$/,
 ];
 

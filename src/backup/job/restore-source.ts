@@ -26,7 +26,7 @@ import type { Store } from '#backup/store/store.ts';
 import { DATABASE_COUNT } from '#storage/keyspace/databases.ts';
 import { newestCatalog } from '#storage/keyspace/index-catalog.ts';
 import { bytesOf, MAX_LIBRARY_BYTES } from '#storage/keyspace/libraries.ts';
-import { Catalog } from '#node/search/catalog/catalog.ts';
+import { Catalog } from '#engine/search/catalog/catalog.ts';
 import { SnapshotCorruptError, type SnapshotHead } from '#storage/snapshot/format.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { BackupJobError } from './errors.ts';

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { encodeManifest } from '#protocol/backup/manifest.ts';
 import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { loadableBytes } from '#protocol/config/budget.ts';
-import { storedCatalog } from '#node/search/catalog/catalog.ts';
+import { storedCatalog } from '#engine/search/catalog/catalog.ts';
 import { folderAt, lastReport, makeBackup } from './testing/made-backup.ts';
 
 const MAXMEMORY_BYTES = 192 << 20;

@@ -8,7 +8,7 @@ import type { Store } from '#backup/store/store.ts';
 import { FrameCursor } from '#storage/feed/frames.ts';
 import { countTransientBytes } from '#node/gc/collect.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
-import { Catalog } from '#node/search/catalog/catalog.ts';
+import { Catalog } from '#engine/search/catalog/catalog.ts';
 import type { SnapshotHead } from '#storage/snapshot/format.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import type { PlannedShard } from './cuts.ts';

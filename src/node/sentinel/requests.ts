@@ -1,8 +1,8 @@
 /** Implements the commands that clients send to the Sentinel port. */
 import { fromLatin1 } from '#base/bytes.ts';
 import { nodeIdOf } from '#protocol/slots/descriptor.ts';
-import { writeConfirmation } from '#node/pubsub/message.ts';
-import { type SubscriptionKind, Subscriptions } from '#node/pubsub/subscriptions.ts';
+import { writeConfirmation } from '#engine/pubsub/message.ts';
+import { type SubscriptionKind, Subscriptions } from '#engine/pubsub/subscriptions.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { unknownCommand, unknownSubcommand } from '#node/session/checks.ts';

@@ -1,5 +1,5 @@
 /** Handles one client connection on the Sentinel port: its requests, in order, and its subscriptions. */
-import { Subscribed } from '#node/pubsub/subscriptions.ts';
+import { Subscribed } from '#engine/pubsub/subscriptions.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { RequestDecoder } from '#protocol/resp/decoder.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';

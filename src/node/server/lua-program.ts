@@ -19,7 +19,7 @@ type LuaProgram =
 
 /** Loads and compiles the interpreter. This takes a few milliseconds, so cache the result. */
 function loadLuaProgram(): LuaProgram {
-  const path = fileURLToPath(import.meta.resolve('#node/lua/lua.wasm'));
+  const path = fileURLToPath(import.meta.resolve('#engine/lua/lua.wasm'));
   let bytes: Uint8Array<ArrayBuffer>;
   try {
     bytes = readFileSync(path);

@@ -4,7 +4,7 @@ import type { Clock } from '#base/clock.ts';
 import { invariant } from '#base/invariant.ts';
 import { SENTINEL_LISTENER } from '#protocol/slots/descriptor.ts';
 import type { SlotMap } from '#node/cluster/slot-map.ts';
-import { engineOf } from '#node/commands/server/version.ts';
+import { engineOf } from '#engine/commands/server/version.ts';
 import type { Options } from '#protocol/config/options.ts';
 import type { Transport } from '#node/io/transport.ts';
 import { ClientListener } from '#node/net/clients.ts';

@@ -6,7 +6,7 @@ import type { Logger } from 'pino';
 import { affordableIoThreads } from '#protocol/config/budget.ts';
 import type { Options } from '#protocol/config/options.ts';
 import { LinkPool } from '#node/vector-threads/pool.ts';
-import type { VectorPlatform } from '#node/vectors/platform.ts';
+import type { VectorPlatform } from '#engine/vectors/platform.ts';
 
 const MAX_THREADS = 8;
 const RETRY_MS = 5000;
@@ -14,7 +14,7 @@ const RETRY_MS = 5000;
 function loadProgram(logger: Logger): WebAssembly.Module | null {
   try {
     return new WebAssembly.Module(
-      readFileSync(new URL(import.meta.resolve('#node/vectors/vectors.wasm'))),
+      readFileSync(new URL(import.meta.resolve('#engine/vectors/vectors.wasm'))),
     );
   } catch (error) {
     logger.error({ reason: String(error) }, 'vector indexes are unavailable');

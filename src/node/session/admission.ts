@@ -3,7 +3,7 @@
  * refused, or parked (held until the shard can decide whether it may run on this member).
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import type { CommandEntry } from '#node/commands/command-index.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
-import { CommandIndex } from '#node/commands/command-index.ts';
-import { COMMANDS } from '#node/commands/table.ts';
+import { CommandIndex } from '#engine/commands/command-index.ts';
+import { COMMANDS } from '#engine/commands/table.ts';
 import { OPEN_USER, TestHost } from './testing/host.ts';
 
 const LIMITED = { ...OPEN_USER, name: 'app', accessString: '~app:* +@all' };

@@ -1,8 +1,8 @@
 /** Implements the admission checks that need no connection state, such as finding the slot of a command's keys. */
-import { withAlternative } from '#node/commands/alternatives.ts';
-import type { CommandEntry } from '#node/commands/command-index.ts';
-import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
-import type { CommandLimits } from '#node/commands/memory-limits.ts';
+import { withAlternative } from '#engine/commands/alternatives.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
+import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
+import type { CommandLimits } from '#engine/commands/memory-limits.ts';
 import type { AdmittedKeys } from '#storage/keyspace/admitted-keys.ts';
 import { hasPrefix } from '#storage/keyspace/databases.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';

@@ -13,7 +13,7 @@
  * if a client could notice the difference: after a slow command, and after TIME.
  */
 import { MicrosecondClock, withinMillisecond } from '#base/microsecond-clock.ts';
-import type { CommandEntry } from '#node/commands/command-index.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from './connection/pending-replies.ts';
 import type { ShardState, UnitBoundaries } from './host.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
-import { COMMANDS } from '#node/commands/table.ts';
+import { COMMANDS } from '#engine/commands/table.ts';
 import { OPEN_USER, request, type TestClient, TestHost } from './testing/host.ts';
 
 const ROUNDS = 4000;

@@ -1,8 +1,8 @@
 /** Decides whether a write must wait until search indexes have caught up with earlier writes. */
-import type { CommandEntry } from '#node/commands/command-index.ts';
-import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
+import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
-import type { SearchService } from '#node/search/distributed/service.ts';
+import type { SearchService } from '#engine/search/distributed/service.ts';
 
 const keys = new KeyPositions();
 

@@ -2,7 +2,7 @@
  * In standalone mode a replica forwards commands that touch the keyspace or scripts to the primary. The commands here
  * are exceptions, because they inspect or control the member that receives them.
  */
-import type { CommandEntry } from '#node/commands/command-index.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 
 /** DEBUG subcommands that only the primary can run. */

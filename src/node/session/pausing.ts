@@ -1,8 +1,8 @@
 /** Decides which commands CLIENT PAUSE holds. As in Redis, it also holds a command that MULTI would only queue. */
-import type { CommandEntry } from '#node/commands/command-index.ts';
-import type { NodePort } from '#node/commands/node-port.ts';
-import { SHA1_LENGTH } from '#node/commands/scripting/scripts-port.ts';
-import { SCRIPT_FLAGS } from '#node/lua/engine.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
+import type { NodePort } from '#engine/commands/node-port.ts';
+import { SHA1_LENGTH } from '#engine/commands/scripting/scripts-port.ts';
+import { SCRIPT_FLAGS } from '#engine/lua/engine.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import type { ClientState } from './connection/client-state.ts';
 import type { ShardState } from './host.ts';

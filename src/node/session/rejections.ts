@@ -3,8 +3,8 @@
  * rejection. Such a reply does not depend on the keyspace, so it waits for no commit of its own (rule W1 in
  * docs/internals/write-path.md).
  */
-import type { CommandEntry } from '#node/commands/command-index.ts';
-import { checkPermissions, type DeniedAt, describeDenial } from '#node/commands/permissions.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
+import { checkPermissions, type DeniedAt, describeDenial } from '#engine/commands/permissions.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS, PROTOCOL_ERRORS } from '#protocol/resp/errors.ts';
 import { errorCode, unknownCommand } from './checks.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { BlockedCommand } from '#node/commands/blocked-command.ts';
-import { CommandIndex } from '#node/commands/command-index.ts';
-import type { CommandContext, CommandSpec } from '#node/commands/spec.ts';
-import { COMMANDS } from '#node/commands/table.ts';
+import type { BlockedCommand } from '#engine/commands/blocked-command.ts';
+import { CommandIndex } from '#engine/commands/command-index.ts';
+import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { COMMANDS } from '#engine/commands/table.ts';
 import { type TestClient, TestHost } from './testing/host.ts';
 
 /** `TAKE key` blocks until the key exists, deletes it and returns its value, or returns null on a timeout. */

@@ -7,13 +7,13 @@
  */
 import { PatternTooCostlyError } from '#base/glob.ts';
 import { invariant } from '#base/invariant.ts';
-import type { BlockedCommand } from '#node/commands/blocked-command.ts';
-import type { CommandEntry } from '#node/commands/command-index.ts';
-import { unitRefusal } from '#node/commands/memory-limits.ts';
-import type { NodePort } from '#node/commands/node-port.ts';
-import { checkPermissions, type DeniedAt } from '#node/commands/permissions.ts';
-import type { SlowCommands } from '#node/commands/server/slow-commands.ts';
-import type { CommandContext } from '#node/commands/spec.ts';
+import type { BlockedCommand } from '#engine/commands/blocked-command.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
+import { unitRefusal } from '#engine/commands/memory-limits.ts';
+import type { NodePort } from '#engine/commands/node-port.ts';
+import { checkPermissions, type DeniedAt } from '#engine/commands/permissions.ts';
+import type { SlowCommands } from '#engine/commands/server/slow-commands.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { KeyNotAdmittedError } from '#storage/keyspace/admitted-keys.ts';
 import { storedNameIn } from '#storage/keyspace/databases.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';

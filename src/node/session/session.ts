@@ -13,11 +13,11 @@
  *   socket is paused, so that memory stays bounded (rule W9 in docs/internals/write-path.md).
  * - No client input makes `feed` throw.
  */
-import type { BackgroundJob } from '#node/commands/blocked-command.ts';
-import type { CommandEntry } from '#node/commands/command-index.ts';
-import type { TrackingMode } from '#node/commands/connection/tracking-mode.ts';
-import { HEAP_BYTES_PER_KEY } from '#node/commands/memory-limits.ts';
-import type { SessionPort } from '#node/commands/session-port.ts';
+import type { BackgroundJob } from '#engine/commands/blocked-command.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
+import type { TrackingMode } from '#engine/commands/connection/tracking-mode.ts';
+import { HEAP_BYTES_PER_KEY } from '#engine/commands/memory-limits.ts';
+import type { SessionPort } from '#engine/commands/session-port.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import type { RequestDecoder } from '#protocol/resp/decoder.ts';
 import { MEMORY_ERRORS } from '#protocol/resp/errors.ts';

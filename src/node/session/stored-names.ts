@@ -5,8 +5,8 @@
  * prefixed names; ACL checks, MONITOR and the slow log see the client's names.
  */
 import { copyBytes, viewOf } from '#base/copy.ts';
-import type { CommandEntry } from '#node/commands/command-index.ts';
-import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
+import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
 import { PREFIX_LENGTH, PREFIXES } from '#storage/keyspace/databases.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 

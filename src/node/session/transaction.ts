@@ -1,8 +1,8 @@
 /** Holds one connection's transaction state: the commands queued by MULTI and the keys of WATCH. */
 import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
-import type { CommandEntry } from '#node/commands/command-index.ts';
-import { HEAP_BYTES_PER_KEY } from '#node/commands/memory-limits.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
+import { HEAP_BYTES_PER_KEY } from '#engine/commands/memory-limits.ts';
 import { storedNameIn, clientNameStart, physicalDbOfKey } from '#storage/keyspace/databases.ts';
 import { COMPACT_LEVEL } from '#storage/keyspace/effects/effects.ts';
 import type { Keyspace, WatchToken } from '#storage/keyspace/keyspace.ts';

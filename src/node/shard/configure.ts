@@ -1,7 +1,7 @@
 /** Derives the options of the member and of its Raft core from the node's option table. */
-import type { CommandLimits } from '#node/commands/memory-limits.ts';
-import { ServerSettings } from '#node/commands/server/settings.ts';
-import { engineOf } from '#node/commands/server/version.ts';
+import type { CommandLimits } from '#engine/commands/memory-limits.ts';
+import { ServerSettings } from '#engine/commands/server/settings.ts';
+import { engineOf } from '#engine/commands/server/version.ts';
 import { budgetOf, type MemoryBudget } from '#protocol/config/budget.ts';
 import type { Options } from '#protocol/config/options.ts';
 import { printParameters, withParameters } from '#protocol/config/parameters.ts';

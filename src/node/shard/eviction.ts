@@ -3,7 +3,7 @@
  * ticks.
  */
 import type { Clock } from '#base/clock.ts';
-import type { ServerSettings } from '#node/commands/server/settings.ts';
+import type { ServerSettings } from '#engine/commands/server/settings.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { type EvictionRules, isEvictionPolicy } from '#storage/keyspace/memory/eviction.ts';
 

@@ -7,7 +7,7 @@ import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { Ledger } from '#protocol/slots/ledger.ts';
 import type { Migrations } from '#node/migration/migrations.ts';
 import type { Raft } from '#node/raft/raft.ts';
-import type { VectorStore } from '#node/vectors/store.ts';
+import type { VectorStore } from '#engine/vectors/store.ts';
 import type { ServingState } from './options.ts';
 import type { Batches } from './replication/batches.ts';
 import type { EntryApplier } from './replication/entry-applier.ts';

@@ -19,7 +19,7 @@ import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { MembershipChange, MembershipRefusal } from '#node/raft/membership.ts';
 import { Raft, type Recovered } from '#node/raft/raft.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { VectorStore } from '#node/vectors/store.ts';
+import { VectorStore } from '#engine/vectors/store.ts';
 import { ServingHost } from './clients/serving.ts';
 import { type RefusedUser, usersOf } from './clients/users.ts';
 import { ClockGuard, clockToleranceMs } from './clock-guard.ts';

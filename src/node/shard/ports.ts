@@ -156,7 +156,9 @@ export const PEER_FRAME_MIGRATION = 7;
 export const PEER_FRAME_OUTDATED = 8;
 /** From a replica to its primary, without payload: asks for a checkpoint (convergence.ts). Older versions ignore it. */
 export const PEER_FRAME_COMPARE = 9;
-/** A call between members for a search command (`#node/search/distributed/transport.ts`). Older versions ignore it. */
+/**
+ * A call between members for a search command (`#engine/search/distributed/transport.ts`). Older versions ignore it.
+ */
 export const PEER_FRAME_SEARCH = 10;
 
 /** Links to other members; best effort, as Raft assumes: frames may be lost, never changed. */

@@ -1,11 +1,11 @@
-/** Connects search (`#node/search`) to this member's role, log, slots and peers. */
+/** Connects search (`#engine/search`) to this member's role, log, slots and peers. */
 import type { Clock } from '#base/clock.ts';
 import type { Coverage, SlotMap } from '#node/cluster/slot-map.ts';
 import { CATALOG_LEVEL } from '#storage/keyspace/index-catalog.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
-import type { SearchHost } from '#node/search/distributed/host.ts';
-import type { SlotSet } from '#node/search/distributed/slot-set.ts';
-import type { VectorStore } from '#node/vectors/store.ts';
+import type { SearchHost } from '#engine/search/distributed/host.ts';
+import type { SlotSet } from '#engine/search/distributed/slot-set.ts';
+import type { VectorStore } from '#engine/vectors/store.ts';
 import type { ServingView } from './clients/serving-view.ts';
 import type { MemberState } from './member-state.ts';
 import type { MemberOptions, MemberPorts } from './options.ts';

@@ -1,5 +1,5 @@
 /** Implements the member operations behind the test-only forms of CONFIG and DEBUG (`enable-test-commands`). */
-import type { TestPort } from '#node/commands/node-port.ts';
+import type { TestPort } from '#engine/commands/node-port.ts';
 import type { ServingView } from './clients/serving-view.ts';
 import type { MemberState } from './member-state.ts';
 

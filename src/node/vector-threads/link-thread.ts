@@ -1,6 +1,6 @@
 /** Controls one link thread from the command thread. */
 import { Worker } from 'node:worker_threads';
-import type { LinkJob } from '#node/vectors/platform.ts';
+import type { LinkJob } from '#engine/vectors/platform.ts';
 import type { JobMessage } from './link-worker.ts';
 
 export interface LinkThreadEvents {

@@ -1,7 +1,7 @@
 /** The program of a link thread. It runs one job for each message, and replies when the job is complete. */
 import { parentPort } from 'node:worker_threads';
-import { instantiate, type Kernel } from '#node/vectors/kernel.ts';
-import type { LinkJob } from '#node/vectors/platform.ts';
+import { instantiate, type Kernel } from '#engine/vectors/kernel.ts';
+import type { LinkJob } from '#engine/vectors/platform.ts';
 
 export interface JobMessage extends Pick<LinkJob, 'workspace' | 'count'> {
   /** The position of the job's memory among those that this thread has received. */

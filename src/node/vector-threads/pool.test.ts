@@ -1,8 +1,8 @@
 import { EventEmitter, once } from 'node:events';
 import { expect, test } from 'vitest';
-import { VectorStore } from '#node/vectors/store.ts';
-import { Fixture } from '#node/vectors/testing/fixture.ts';
-import { testPlatform } from '#node/vectors/testing/platform.ts';
+import { VectorStore } from '#engine/vectors/store.ts';
+import { Fixture } from '#engine/vectors/testing/fixture.ts';
+import { testPlatform } from '#engine/vectors/testing/platform.ts';
 import { LinkPool } from './pool.ts';
 
 class Threaded {

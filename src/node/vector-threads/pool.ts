@@ -1,6 +1,6 @@
 /** Runs link jobs on threads. A thread starts only when a job finds no idle one, and may die at any time. */
 import { collectGarbage } from '#node/gc/collect.ts';
-import type { LinkJob, LinkThreads } from '#node/vectors/platform.ts';
+import type { LinkJob, LinkThreads } from '#engine/vectors/platform.ts';
 import { LinkThread } from './link-thread.ts';
 
 /** The delay before released memories are collected, in which their searches and jobs end. */

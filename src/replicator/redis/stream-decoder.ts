@@ -4,9 +4,9 @@
  */
 import { quote } from '#base/printable.ts';
 import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
-import { type CommandEntry, CommandIndex } from '#node/commands/command-index.ts';
-import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
-import { admittedCommands } from '#node/commands/table.ts';
+import { type CommandEntry, CommandIndex } from '#engine/commands/command-index.ts';
+import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
+import { admittedCommands } from '#engine/commands/table.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { CommandParser, INCOMPLETE } from './command-parser.ts';
 import type { Slots } from './discovery.ts';

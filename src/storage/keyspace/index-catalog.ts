@@ -1,6 +1,6 @@
 /**
- * Stores the catalog of search indexes (`#node/search/catalog`) as opaque bytes. The keyspace holds it in the same way
- * as function libraries (libraries.ts), as at most one entry whose name is the catalog's version.
+ * Stores the catalog of search indexes (`#engine/search/catalog`) as opaque bytes. The keyspace holds it in the same
+ * way as function libraries (libraries.ts), as at most one entry whose name is the catalog's version.
  */
 import { type Libraries, type LibraryMap, NO_LIBRARIES } from './libraries.ts';
 

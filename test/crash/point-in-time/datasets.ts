@@ -8,9 +8,9 @@ import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { slotOfKey } from '#base/slot.ts';
 import { ReplyReader } from '#management/model/data/reply-reader.ts';
 import type { Reply } from '#management/model/data/reply.ts';
-import { Engine } from '#node/commands/testing/engine.ts';
+import { Engine } from '#engine/commands/testing/engine.ts';
 import { newestCatalog } from '#storage/keyspace/index-catalog.ts';
-import { Catalog } from '#node/search/catalog/catalog.ts';
+import { Catalog } from '#engine/search/catalog/catalog.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import type { Command, Dataset } from './model.ts';
 

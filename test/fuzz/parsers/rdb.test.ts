@@ -4,7 +4,7 @@ import { RdbCorruptError } from '#backup/convert/rdb/corrupt-error.ts';
 import { RdbReader } from '#backup/convert/rdb/reader.ts';
 import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { fromLatin1 } from '#base/bytes.ts';
-import { Engine } from '#node/commands/testing/engine.ts';
+import { Engine } from '#engine/commands/testing/engine.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { drawSamples, sealed } from '#storage/rdb/testing/forms.ts';
 import { RECENT_SAMPLES } from '#storage/rdb/testing/recent-samples.ts';

@@ -1,5 +1,5 @@
 /** Valid data for the parser fuzzers to damage. */
-import { Engine } from '#node/commands/testing/engine.ts';
+import { Engine } from '#engine/commands/testing/engine.ts';
 
 /** An engine with a key of each type, small and large. */
 export function filledEngine(): Engine {

@@ -3,8 +3,8 @@
  * in the table. Some commands are then mutated: options are repeated, reordered or truncated, and values are replaced
  * by keywords.
  */
-import type { CommandEntry, CommandIndex } from '#node/commands/command-index.ts';
-import type { ArgumentDoc, CommandGroup } from '#node/commands/spec.ts';
+import type { CommandEntry, CommandIndex } from '#engine/commands/command-index.ts';
+import type { ArgumentDoc, CommandGroup } from '#engine/commands/spec.ts';
 import type { Dice } from '../dice.ts';
 import { searchArguments } from './search.ts';
 import { EXTREMES, type Values } from './values.ts';

@@ -31,7 +31,7 @@ export const FUZZ_MUTANTS: readonly Mutant[] = [
     patches: [
       NO_KEY_GUARD,
       {
-        file: 'src/node/commands/geo/search-arguments.ts',
+        file: 'src/engine/commands/geo/search-arguments.ts',
         find: 'startFrom: optionsAt, locate }',
         replace: 'startFrom: optionsAt }',
       },

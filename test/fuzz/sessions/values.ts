@@ -3,7 +3,7 @@
  * its type, so a new command needs no entry. The value pools are small, so that commands often use the same data.
  */
 import { latin1 } from '#base/bytes.ts';
-import type { ArgumentDoc, CommandGroup } from '#node/commands/spec.ts';
+import type { ArgumentDoc, CommandGroup } from '#engine/commands/spec.ts';
 import { prefixOf } from '#storage/keyspace/databases.ts';
 import type { Dice } from '../dice.ts';
 import { functionName, LIBRARY_NAMES, library, script, scriptHash } from './scripts.ts';

@@ -1,8 +1,8 @@
 /** Tests the rules of a following shard (docs/internals/following-shard.md). */
 import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
-import { CommandIndex } from '#node/commands/command-index.ts';
-import { admittedCommands } from '#node/commands/table.ts';
+import { CommandIndex } from '#engine/commands/command-index.ts';
+import { admittedCommands } from '#engine/commands/table.ts';
 import { combineKeyDigests } from '#storage/following/state.ts';
 import { UnitWriter } from '#storage/following/unit.ts';
 import { EFFECT } from '#storage/keyspace/effects/effects.ts';

@@ -13,7 +13,10 @@ let folder: string;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'holdfast-offline-'));
   const filter = (path: string): boolean => !path.endsWith('.wasm');
-  for (const path of ['tools/build/wasm', ...PROGRAMS.map(({ module }) => `src/node/${module}`)]) {
+  for (const path of [
+    'tools/build/wasm',
+    ...PROGRAMS.map(({ module }) => `src/engine/${module}`),
+  ]) {
     cpSync(join(ROOT, path), join(folder, path), { recursive: true, filter });
   }
   writeFileSync(join(folder, 'package.json'), '{"type": "module"}');

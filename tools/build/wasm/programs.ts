@@ -6,7 +6,7 @@ import { findSources } from './lua-sources.ts';
 import { applyPatch } from './patch.ts';
 
 export interface Program {
-  /** The module in src/node that has the program and its SHA256SUMS. */
+  /** The module in src/engine that has the program and its SHA256SUMS. */
   readonly module: string;
   readonly file: string;
   /** The module's subfolder with Holdfast's own sources and patches. */
@@ -24,7 +24,7 @@ export const PROGRAMS: readonly Program[] = [
 export const REDIS_PREFIX = 'lua/';
 
 export function pathOf(program: Program, path: string): string {
-  return join(import.meta.dirname, '../../../src/node', program.module, path);
+  return join(import.meta.dirname, '../../../src/engine', program.module, path);
 }
 
 /** Returns the path of the copy that all checkouts of a user share. */

@@ -12,7 +12,7 @@ import { NULL_VISITOR } from '#backup/convert/null-visitor.ts';
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, latin1, text } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
-import { readLibraryName } from '#node/commands/scripting/library-text.ts';
+import { readLibraryName } from '#engine/commands/scripting/library-text.ts';
 import { DATABASE_COUNT, hasPrefix, PREFIXES } from '#storage/keyspace/databases.ts';
 import type { Library, LibraryMap } from '#storage/keyspace/libraries.ts';
 import { STRING_AUTO, TIME_MODULUS, TYPE_STRING } from '#storage/keyspace/record.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { CommandIndex } from '#node/commands/command-index.ts';
-import { admittedCommands } from '#node/commands/table.ts';
+import { CommandIndex } from '#engine/commands/command-index.ts';
+import { admittedCommands } from '#engine/commands/table.ts';
 import {
   COMMAND_DURATION_BOUNDS_SECONDS as BOUNDS,
   CommandStatistics,

@@ -5,7 +5,7 @@
  * reply. Serving one command may change a key that another one waits for.
  */
 import { latin1, scratchLatin1 } from '#base/bytes.ts';
-import type { KeyChanges } from '#node/commands/blocked-command.ts';
+import type { KeyChanges } from '#engine/commands/blocked-command.ts';
 import type { Keyspace, KeyType } from '#storage/keyspace/keyspace.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import type { Session } from '#node/session/session.ts';

@@ -8,9 +8,9 @@
  * later. The reply of a retried command waits for the hazards of its own keys, not for those of the command that woke
  * it.
  */
-import type { BlockedCommand, KeyChanges } from '#node/commands/blocked-command.ts';
-import type { CommandEntry } from '#node/commands/command-index.ts';
-import type { CommandContext } from '#node/commands/spec.ts';
+import type { BlockedCommand, KeyChanges } from '#engine/commands/blocked-command.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import type { KeyType } from '#storage/keyspace/keyspace.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';

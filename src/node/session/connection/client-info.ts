@@ -1,5 +1,5 @@
 /** Selects connections for CLIENT LIST and CLIENT KILL, and formats a line of CLIENT LIST as Redis 7.2 does. */
-import type { ClientFilter } from '#node/commands/node-port.ts';
+import type { ClientFilter } from '#engine/commands/node-port.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { ShardState } from '#node/session/host.ts';
 import type { ClientState } from './client-state.ts';

@@ -12,7 +12,7 @@
  *   buffer).
  * - One connection at a time writes to the shared buffer, and it calls {@link Output.begin} first.
  */
-import type { ReplyMode } from '#node/commands/session-port.ts';
+import type { ReplyMode } from '#engine/commands/session-port.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { PushQueue } from '#node/session/push/push-queue.ts';
 import type { ClientConnection } from './connection.ts';

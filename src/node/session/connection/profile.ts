@@ -4,7 +4,7 @@
  * The profile has no transaction, subscription or tracking state, because a connection with such state is never moved
  * to another member.
  */
-import type { ReplyMode } from '#node/commands/session-port.ts';
+import type { ReplyMode } from '#engine/commands/session-port.ts';
 import type { Session } from '#node/session/session.ts';
 
 export interface ClientProfile {

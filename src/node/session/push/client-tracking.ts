@@ -14,13 +14,13 @@
 import { fromLatin1, latin1, scratchLatin1 } from '#base/bytes.ts';
 import { KEY_READ } from '#protocol/acl/selector.ts';
 import type { User } from '#protocol/acl/users.ts';
-import type { CommandEntry } from '#node/commands/command-index.ts';
-import type { TrackingMode, TrackingState } from '#node/commands/connection/tracking-mode.ts';
-import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
-import { HEAP_BYTES_PER_KEY } from '#node/commands/memory-limits.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
+import type { TrackingMode, TrackingState } from '#engine/commands/connection/tracking-mode.ts';
+import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
+import { HEAP_BYTES_PER_KEY } from '#engine/commands/memory-limits.ts';
 import { clientNameOf } from '#storage/keyspace/databases.ts';
 import type { ChangeListener } from '#storage/keyspace/watches.ts';
-import type { Subscribed } from '#node/pubsub/subscriptions.ts';
+import type { Subscribed } from '#engine/pubsub/subscriptions.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from '#node/session/connection/pending-replies.ts';

@@ -4,8 +4,8 @@
  */
 import { fromLatin1 } from '#base/bytes.ts';
 import type { User } from '#protocol/acl/users.ts';
-import type { CommandIndex } from '#node/commands/command-index.ts';
-import type { Subscribed } from '#node/pubsub/subscriptions.ts';
+import type { CommandIndex } from '#engine/commands/command-index.ts';
+import type { Subscribed } from '#engine/pubsub/subscriptions.ts';
 
 const SUBSCRIBE_COMMANDS = [
   ['channel', 'subscribe'],

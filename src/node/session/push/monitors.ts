@@ -5,7 +5,7 @@
  */
 import { ByteWriter, fromLatin1, utf8 } from '#base/bytes.ts';
 import { MicrosecondClock } from '#base/microsecond-clock.ts';
-import type { CommandEntry } from '#node/commands/command-index.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import type { ShardState } from '#node/session/host.ts';
 import type { Push } from './push-queue.ts';

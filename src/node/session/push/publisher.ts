@@ -3,9 +3,9 @@
  * per protocol version, regardless of the number of subscribers.
  */
 import { latin1 } from '#base/bytes.ts';
-import { messageOf, patternMessageOf } from '#node/pubsub/message.ts';
-import { Subscriptions, type Topic } from '#node/pubsub/subscriptions.ts';
-import type { Subscriber } from '#node/pubsub/subscriptions.ts';
+import { messageOf, patternMessageOf } from '#engine/pubsub/message.ts';
+import { Subscriptions, type Topic } from '#engine/pubsub/subscriptions.ts';
+import type { Subscriber } from '#engine/pubsub/subscriptions.ts';
 import type { Push } from './push-queue.ts';
 import type { Pushes } from './pushes.ts';
 

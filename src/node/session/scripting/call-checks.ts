@@ -1,6 +1,6 @@
 /** Implements the checks on a script's commands that need no state of the script. */
-import type { CommandEntry } from '#node/commands/command-index.ts';
-import type { EngineIdentity } from '#node/commands/server/version.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
+import type { EngineIdentity } from '#engine/commands/server/version.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import type { SessionLimits } from '#node/session/host.ts';

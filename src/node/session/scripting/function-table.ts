@@ -11,10 +11,10 @@ import type {
   FunctionsPort,
   LoadedLibrary,
   LoadPolicy,
-} from '#node/commands/scripting/functions-port.ts';
-import { codeOf, readLibraryName } from '#node/commands/scripting/library-text.ts';
-import type { KillOutcome, RunningScript } from '#node/commands/scripting/scripts-port.ts';
-import type { CommandContext } from '#node/commands/spec.ts';
+} from '#engine/commands/scripting/functions-port.ts';
+import { codeOf, readLibraryName } from '#engine/commands/scripting/library-text.ts';
+import type { KillOutcome, RunningScript } from '#engine/commands/scripting/scripts-port.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import {
   bytesOf,
   type Library,
@@ -22,7 +22,7 @@ import {
   MAX_LIBRARY_BYTES,
   NO_LIBRARIES,
 } from '#storage/keyspace/libraries.ts';
-import type { LuaEngine } from '#node/lua/engine.ts';
+import type { LuaEngine } from '#engine/lua/engine.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { ShardState } from '#node/session/host.ts';
 import type { Runner } from '#node/session/runner.ts';

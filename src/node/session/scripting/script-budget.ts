@@ -11,7 +11,7 @@
  * keys. `writeBytes` limits their size, and `overshootBytes` limits how far the script may exceed `maxmemory`, even
  * with the flag `allow-oom`.
  */
-import type { CommandEntry } from '#node/commands/command-index.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
 import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
 import type { ShardState } from '#node/session/host.ts';
 

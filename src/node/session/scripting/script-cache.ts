@@ -3,10 +3,10 @@
  * for the first script and replaced if it breaks or holds much unused memory. Scripts are then recompiled when they are
  * next called. A script that is not cached may still be among those that the shard stores (script-store.ts).
  */
-import type { KillOutcome, ScriptsPort } from '#node/commands/scripting/scripts-port.ts';
-import type { CommandContext } from '#node/commands/spec.ts';
+import type { KillOutcome, ScriptsPort } from '#engine/commands/scripting/scripts-port.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
-import type { LuaEngine } from '#node/lua/engine.ts';
+import type { LuaEngine } from '#engine/lua/engine.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { ShardState } from '#node/session/host.ts';

@@ -13,10 +13,10 @@
  */
 import { compareBytes, text } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
-import type { CommandEntry } from '#node/commands/command-index.ts';
-import { checkPermissions, type DeniedAt } from '#node/commands/permissions.ts';
-import type { KillOutcome, RunningScript } from '#node/commands/scripting/scripts-port.ts';
-import { LuaEngine, type LuaHost, type LuaOutcome, SCRIPT_FLAGS } from '#node/lua/engine.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
+import { checkPermissions, type DeniedAt } from '#engine/commands/permissions.ts';
+import type { KillOutcome, RunningScript } from '#engine/commands/scripting/scripts-port.ts';
+import { LuaEngine, type LuaHost, type LuaOutcome, SCRIPT_FLAGS } from '#engine/lua/engine.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';

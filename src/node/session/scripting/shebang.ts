@@ -1,6 +1,6 @@
 /** Parses the optional shebang line of a script, such as `#!lua flags=no-writes,allow-oom`. */
 import { latin1 } from '#base/bytes.ts';
-import { SCRIPT_FLAGS } from '#node/lua/engine.ts';
+import { SCRIPT_FLAGS } from '#engine/lua/engine.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 const LF = 0x0a;

@@ -1,6 +1,6 @@
 /** Provides the platform functions that scripts need in tests. The callback receives their log messages. */
 import { hash } from 'node:crypto';
-import { luaProgram } from '#node/lua/testing/program.ts';
+import { luaProgram } from '#engine/lua/testing/program.ts';
 import type { LuaParts } from '#node/session/host.ts';
 
 export function luaParts(onLog: (level: number, text: string) => void): LuaParts {

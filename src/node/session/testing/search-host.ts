@@ -1,9 +1,9 @@
 /** Connects search to a test host, which is the primary of all slots and has no peers. */
-import type { SearchHost } from '#node/search/distributed/host.ts';
-import { ALL_SLOTS } from '#node/search/distributed/slot-set.ts';
+import type { SearchHost } from '#engine/search/distributed/host.ts';
+import { ALL_SLOTS } from '#engine/search/distributed/slot-set.ts';
 import type { ShardState, UnitBoundaries } from '#node/session/host.ts';
-import { VectorStore } from '#node/vectors/store.ts';
-import { testPlatform } from '#node/vectors/testing/platform.ts';
+import { VectorStore } from '#engine/vectors/store.ts';
+import { testPlatform } from '#engine/vectors/testing/platform.ts';
 
 export function searchHostOf(host: ShardState & UnitBoundaries): SearchHost {
   const { keyspace, clock } = host;

@@ -1,5 +1,5 @@
 /**
- * Indexes blocked commands (`#node/commands/blocked-command.ts`) by deadline and, for WAIT and WAITAOF, by the number
+ * Indexes blocked commands (`#engine/commands/blocked-command.ts`) by deadline and, for WAIT and WAITAOF, by the number
  * of members that must have the client's last write. When a replica makes progress, only the commands that may now be
  * able to reply are retried. Commands such as BLPOP are indexed by key elsewhere (`#node/session/blocking/waker.ts`).
  *
@@ -8,7 +8,7 @@
  *
  * Sessions whose next command CLIENT PAUSE holds also count as blocked, as in Redis.
  */
-import type { BlockedCommand, DurabilityTarget } from '#node/commands/blocked-command.ts';
+import type { BlockedCommand, DurabilityTarget } from '#engine/commands/blocked-command.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { slotOf } from '#node/session/checks.ts';
 import type { Refusal, Scheduler, ShardState } from '#node/session/host.ts';

@@ -2,7 +2,7 @@
  * Closes clients that are idle for longer than `timeout`, or that stay above the soft `client-output-buffer-limit` of
  * the class `normal` for too long.
  */
-import type { OutputBufferLimit } from '#node/commands/server/output-buffer-limits.ts';
+import type { OutputBufferLimit } from '#engine/commands/server/output-buffer-limits.ts';
 import type { Session } from '#node/session/session.ts';
 
 const EVERY_MS = 1000;

@@ -6,7 +6,7 @@
  * The primary treats a proxied client like any other, with two exceptions: it never proxies the client onward, and it
  * closes the connection when it steps down.
  */
-import type { CommandEntry } from '#node/commands/command-index.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import {
   connectionBytes,

@@ -2,7 +2,7 @@
  * Decides whether a command may run on this member now, from its slot, the member's role, switchovers, slot migrations,
  * paused scripts and urgent compaction. Keeps the sessions whose commands are parked until they may be retried.
  */
-import type { CommandEntry } from '#node/commands/command-index.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
 import type { Refusal } from '#node/session/host.ts';
 import type { Session } from '#node/session/session.ts';
 import type { MemberState } from '#node/shard/member-state.ts';

@@ -2,8 +2,8 @@
  * Defines the interface through which other parts of the shard use the member's client-serving side (`serving.ts`).
  * Each part declares the properties and methods that it needs with TypeScript's `Pick`.
  */
-import type { ServerSettings } from '#node/commands/server/settings.ts';
-import type { SlowCommands } from '#node/commands/server/slow-commands.ts';
+import type { ServerSettings } from '#engine/commands/server/settings.ts';
+import type { SlowCommands } from '#engine/commands/server/slow-commands.ts';
 import type { MemoryBudget } from '#protocol/config/budget.ts';
 import type { Router, Scheduler, ShardState, UnitBoundaries } from '#node/session/host.ts';
 import type { ClientTracking } from '#node/session/push/client-tracking.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { UserDefinition } from '#protocol/acl/users.ts';
-import { CommandIndex } from '#node/commands/command-index.ts';
-import { COMMANDS } from '#node/commands/table.ts';
+import { CommandIndex } from '#engine/commands/command-index.ts';
+import { COMMANDS } from '#engine/commands/table.ts';
 import { usersOf } from './users.ts';
 
 const { catalog } = new CommandIndex(COMMANDS);

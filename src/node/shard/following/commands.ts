@@ -1,9 +1,9 @@
 /** Runs the commands of a Redis replication stream, with the newest command table whatever the engine version. */
 import { latin1 } from '#base/bytes.ts';
 import { quote } from '#base/printable.ts';
-import { type CommandEntry, CommandIndex } from '#node/commands/command-index.ts';
-import { extractKeys, KeyPositions } from '#node/commands/keys.ts';
-import { admittedCommands } from '#node/commands/table.ts';
+import { type CommandEntry, CommandIndex } from '#engine/commands/command-index.ts';
+import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
+import { admittedCommands } from '#engine/commands/table.ts';
 import { FollowingRefusal } from '#storage/following/refusals.ts';
 import { malformedUnit } from '#storage/following/unit.ts';
 import { DATABASE_COUNT, hasPrefix } from '#storage/keyspace/databases.ts';

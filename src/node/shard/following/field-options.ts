@@ -1,5 +1,5 @@
 /** Normalizes hash field commands. Redis 8 accepts and propagates options after the list of fields. */
-import type { CommandEntry } from '#node/commands/command-index.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 
 /** Returns the arguments with all options before `FIELDS`, as the command table expects them. */

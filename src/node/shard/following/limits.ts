@@ -1,5 +1,5 @@
 /** Keeps replicated changes within the member's memory and disk. The checks throw a FollowingRefusal. */
-import { withUnusedMemory } from '#node/commands/memory-limits.ts';
+import { withUnusedMemory } from '#engine/commands/memory-limits.ts';
 import { FollowingRefusal } from '#storage/following/refusals.ts';
 import { MAX_STATE_BYTES } from '#storage/following/state.ts';
 import { bytesOf, type Library } from '#storage/keyspace/libraries.ts';

@@ -1,7 +1,7 @@
 /** Collects the data for INFO from the member and its process. */
 import { endpointOf } from '#protocol/slots/descriptor.ts';
-import type { InfoData, InfoReplica } from '#node/commands/server/info-data.ts';
-import type { ServerSettings } from '#node/commands/server/settings.ts';
+import type { InfoData, InfoReplica } from '#engine/commands/server/info-data.ts';
+import type { ServerSettings } from '#engine/commands/server/settings.ts';
 import { memoryOfSession } from '#node/session/connection/client-info.ts';
 import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import type { MemberState } from '#node/shard/member-state.ts';

@@ -4,22 +4,22 @@ import type { AclLog } from '#protocol/acl/log.ts';
 import type { UserTable } from '#protocol/acl/users.ts';
 import { CLIENT_LISTENER, endpointOf, nodeIdOf } from '#protocol/slots/descriptor.ts';
 import type { MemberDescriptor, ShardDescriptor } from '#protocol/slots/descriptor.ts';
-import type { CommandIndex } from '#node/commands/command-index.ts';
+import type { CommandIndex } from '#engine/commands/command-index.ts';
 import type {
   ClientFilter,
   ClusterMember,
   ClusterShard,
   NodePort,
   TestPort,
-} from '#node/commands/node-port.ts';
-import { renderInfo } from '#node/commands/server/info.ts';
-import type { InfoData } from '#node/commands/server/info-data.ts';
-import type { ServerSettings } from '#node/commands/server/settings.ts';
-import type { SlowCommands } from '#node/commands/server/slow-commands.ts';
-import type { EngineIdentity } from '#node/commands/server/version.ts';
-import type { SessionPort } from '#node/commands/session-port.ts';
+} from '#engine/commands/node-port.ts';
+import { renderInfo } from '#engine/commands/server/info.ts';
+import type { InfoData } from '#engine/commands/server/info-data.ts';
+import type { ServerSettings } from '#engine/commands/server/settings.ts';
+import type { SlowCommands } from '#engine/commands/server/slow-commands.ts';
+import type { EngineIdentity } from '#engine/commands/server/version.ts';
+import type { SessionPort } from '#engine/commands/session-port.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import type { SearchService } from '#node/search/distributed/service.ts';
+import type { SearchService } from '#engine/search/distributed/service.ts';
 import { matchesFilter } from '#node/session/connection/client-info.ts';
 import type { Publisher } from '#node/session/push/publisher.ts';
 import type { FunctionTable } from '#node/session/scripting/function-table.ts';

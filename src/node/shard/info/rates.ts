@@ -1,5 +1,5 @@
 /** Samples counters for INFO: command and network rates over the last 1.5 seconds, and peak memory. */
-import type { InfoData } from '#node/commands/server/info-data.ts';
+import type { InfoData } from '#engine/commands/server/info-data.ts';
 import type { CommandStatistics } from '#node/session/statistics.ts';
 
 const SAMPLES = 16;

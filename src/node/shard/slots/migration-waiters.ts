@@ -1,6 +1,6 @@
 /** Holds the sessions whose commands use migrating slots until it is decided which shard serves those slots. */
 import { slotOfKey } from '#base/slot.ts';
-import type { CommandEntry } from '#node/commands/command-index.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
 import type { Migrations } from '#node/migration/migrations.ts';
 import type { Session } from '#node/session/session.ts';
 import type { ServingView } from '#node/shard/clients/serving-view.ts';

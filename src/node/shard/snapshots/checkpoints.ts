@@ -25,7 +25,7 @@ import {
   type Settings,
 } from '#storage/feed/payload.ts';
 import type { Ownership } from '#node/shard/slots/ownership.ts';
-import type { VectorStore } from '#node/vectors/store.ts';
+import type { VectorStore } from '#engine/vectors/store.ts';
 import { newestSnapshot, Restore } from './restore.ts';
 import { Snapshots, type SnapshotsEvents } from './snapshots.ts';
 

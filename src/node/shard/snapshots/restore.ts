@@ -7,7 +7,7 @@ import type { SnapshotMeta } from '#node/raft/snapshot.ts';
 import type { SnapshotFile, SnapshotFiles } from '#node/shard/ports.ts';
 import type { SnapshotHead } from '#storage/snapshot/format.ts';
 import { readSnapshotHead, SnapshotReader } from '#storage/snapshot/reader.ts';
-import type { VectorStore } from '#node/vectors/store.ts';
+import type { VectorStore } from '#engine/vectors/store.ts';
 
 /** The bytes loaded in one step: about three milliseconds for small keys. */
 const SLICE_BYTES = 256 << 10;

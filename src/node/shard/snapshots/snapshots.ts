@@ -28,7 +28,7 @@ import type { FormatNegotiation } from '#node/shard/replication/format-negotiati
 import type { CheckpointDigest } from '#storage/feed/payload.ts';
 import { readVersion, type SnapshotHead } from '#storage/snapshot/format.ts';
 import { SnapshotWriter } from '#storage/snapshot/writer.ts';
-import type { VectorStore } from '#node/vectors/store.ts';
+import type { VectorStore } from '#engine/vectors/store.ts';
 import { type Fetched, SnapshotFetch } from './fetch.ts';
 import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotFrame } from './frames.ts';
 import { SnapshotPace } from './pace.ts';

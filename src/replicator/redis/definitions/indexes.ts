@@ -3,9 +3,9 @@ import { createHash } from 'node:crypto';
 import type { Connection, Value } from '#copy/client/connection.ts';
 import { orNull } from '#copy/errors.ts';
 import { createArguments, definitionOf, indexNameOf } from '#copy/indexes/definition.ts';
-import { Catalog, EMPTY_CATALOG, type StoredIndex } from '#node/search/catalog/catalog.ts';
-import { applyChange, type CatalogChange } from '#node/search/catalog/changes.ts';
-import { SearchError } from '#node/search/errors.ts';
+import { Catalog, EMPTY_CATALOG, type StoredIndex } from '#engine/search/catalog/catalog.ts';
+import { applyChange, type CatalogChange } from '#engine/search/catalog/changes.ts';
+import { SearchError } from '#engine/search/errors.ts';
 
 export type SourceIndex = Omit<StoredIndex, 'id'>;
 

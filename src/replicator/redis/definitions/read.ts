@@ -1,7 +1,7 @@
 /** Reads the state of a source that belongs to no slot: its function libraries and search indexes. */
 import { printable } from '#base/printable.ts';
 import { hasCode } from '#copy/errors.ts';
-import type { StoredIndex } from '#node/search/catalog/catalog.ts';
+import type { StoredIndex } from '#engine/search/catalog/catalog.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Finding } from '#protocol/replicator/status.ts';
 import { withConnection } from '#replicator/redis/endpoint.ts';

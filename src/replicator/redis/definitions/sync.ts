@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { pause } from '#backup/companion/wait.ts';
 import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
 import { EFFECT, EffectWriter } from '#storage/keyspace/effects/effects.ts';
-import { storedCatalog, type StoredIndex } from '#node/search/catalog/catalog.ts';
+import { storedCatalog, type StoredIndex } from '#engine/search/catalog/catalog.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Finding, Problem } from '#protocol/replicator/status.ts';
 import type { ReceiverGroup } from '#replicator/redis/receiver-group.ts';

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ByteWriter, fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { slotOfKey } from '#base/slot.ts';
-import { Engine } from '#node/commands/testing/engine.ts';
+import { Engine } from '#engine/commands/testing/engine.ts';
 import { prefixOf } from '#storage/keyspace/databases.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { fileOf, HEAD, load } from '#storage/snapshot/testing/file.ts';

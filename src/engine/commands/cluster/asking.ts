@@ -1,0 +1,23 @@
+/** Implements ASKING as a no-op. Slots migrate atomically, so Holdfast never sends an ASK redirect. */
+import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+
+function run({ node, reply }: CommandContext): void {
+  if (node.clusterMode) reply.ok();
+  else reply.error(ERRORS.noClusterMode);
+}
+
+export const asking: CommandSpec = {
+  name: 'asking',
+  arity: 1,
+  group: 'cluster',
+  since: '3.0.0',
+  summary: 'Does nothing, because slots migrate atomically and ASK redirects never occur.',
+  complexity: 'O(1)',
+  flags: ['fast'],
+  categories: ['connection'],
+  keys: [],
+  scope: 'none',
+
+  run,
+};

@@ -1,0 +1,22 @@
+/** Implements READONLY, which allows a replica to serve this connection's reads. */
+import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+
+function run({ reply, session }: CommandContext): void {
+  session.setReadOnly(true);
+  reply.ok();
+}
+
+export const readonly: CommandSpec = {
+  name: 'readonly',
+  arity: 1,
+  group: 'cluster',
+  since: '3.0.0',
+  summary: 'Allows this connection to read from a replica.',
+  complexity: 'O(1)',
+  flags: ['loading', 'stale', 'fast'],
+  categories: ['connection'],
+  keys: [],
+  scope: 'none',
+
+  run,
+};

@@ -1,0 +1,59 @@
+/** Implements DUMP, which serializes a value in RDB format so that RESTORE can load it on Holdfast, Redis or Valkey. */
+import { ByteWriter } from '#base/bytes.ts';
+import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { JsonError } from '#storage/json/errors.ts';
+import { ExpiringHashWriter } from '#storage/rdb/expiring-hash-writer.ts';
+import { WRITTEN_RDB_TYPES } from '#storage/rdb/value-types.ts';
+import { ValueWriter } from '#storage/rdb/value-writer.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+
+const payload = new ByteWriter();
+
+function run(context: CommandContext): void {
+  const { args, keyspace, reply, session } = context;
+  const type = keyspace.find(args.bytes, args.start(1), args.end(1));
+  if (type === 'none') {
+    reply.null();
+    return;
+  }
+  const form = keyspace.rdbFormOfFound();
+  if (form === null) {
+    reply.error(
+      `ERR DUMP cannot serialize a value of type ${type}: the RDB format does not support it`,
+    );
+    return;
+  }
+  // RESTORE could not accept a payload that exceeds the maximum argument length.
+  const maxBytes = Math.min(session.limits.bulkBytes, session.limits.replyBytes);
+  const writer =
+    form === 'hash' && keyspace.hashes.fieldsExpire
+      ? new ExpiringHashWriter(payload, maxBytes, context.node.engine.name, keyspace.nowMs)
+      : new ValueWriter(payload, maxBytes, WRITTEN_RDB_TYPES[form]);
+  keyspace.visitFound(writer);
+  try {
+    writer.end();
+    if (writer.overflowed) reply.error(ERRORS.resultTooLarge);
+    else if (payload.length === 0) reply.null();
+    else reply.bulk(payload.bytes, 0, payload.length);
+  } catch (error) {
+    if (!(error instanceof JsonError)) throw error;
+    reply.error(error.message);
+  }
+  payload.clear();
+}
+
+export const dump: CommandSpec = {
+  name: 'dump',
+  arity: 2,
+  group: 'generic',
+  since: '2.6.0',
+  summary: 'Serializes a value into a payload that RESTORE accepts on Holdfast, Redis or Valkey.',
+  complexity: 'O(N), N = elements and their bytes',
+  flags: ['readonly'],
+  categories: ['keyspace', 'read'],
+  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
+  scope: 'keys',
+  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  tips: ['nondeterministic_output'],
+  run,
+};

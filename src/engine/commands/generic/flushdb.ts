@@ -1,0 +1,36 @@
+/** Implements FLUSHDB, which deletes all keys of the selected database. */
+import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { dropIndexes, readFlushMode } from './flush.ts';
+
+function run(context: CommandContext): void {
+  if (!readFlushMode(context)) return;
+  context.keyspace.flush(context.physicalDb);
+  if (context.session.database === 0) dropIndexes(context);
+  context.reply.ok();
+}
+
+export const flushdb: CommandSpec = {
+  name: 'flushdb',
+  arity: -1,
+  group: 'server',
+  since: '1.0.0',
+  summary: 'Deletes all keys in the selected database of this shard.',
+  complexity: 'O(1); memory is freed incrementally afterward',
+  flags: ['write'],
+  categories: ['dangerous', 'keyspace', 'write'],
+  keys: [],
+  scope: 'keys',
+  arguments: [
+    {
+      name: 'flush-type',
+      type: 'oneof',
+      flags: ['optional'],
+      arguments: [
+        { name: 'async', since: '4.0.0', type: 'pure-token', token: 'ASYNC' },
+        { name: 'sync', since: '6.2.0', type: 'pure-token', token: 'SYNC' },
+      ],
+    },
+  ],
+  tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
+  run,
+};

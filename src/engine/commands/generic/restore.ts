@@ -1,0 +1,137 @@
+/** Implements RESTORE, which creates a key from a DUMP payload of Holdfast, Redis or Valkey. */
+import { raise } from '#engine/commands/notify.ts';
+import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { DamagedError, TooLargeError, UnsupportedValueError } from '#storage/rdb/damage.ts';
+import { isPayload, readPayload } from '#storage/rdb/payload.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { LimitedValue } from './limited-value.ts';
+
+const HIGHEST_FREQUENCY = 255;
+
+interface Options {
+  replace: boolean;
+  /** The TTL argument is a Unix time instead of a duration. */
+  absolute: boolean;
+  /** The seconds since the last access. This field and `frequency` are -1 if their option is not given. */
+  idleSeconds: number;
+  frequency: number;
+}
+
+function run(context: CommandContext): void {
+  const { args, keyspace, reply } = context;
+  const { bytes } = args;
+  const start = args.start(1);
+  const end = args.end(1);
+  const options = readOptions(context);
+  if (options === null) return;
+  const keyExists = keyspace.peek(bytes, start, end) !== 'none';
+  if (keyExists && !options.replace) {
+    reply.error(ERRORS.busyKey);
+    return;
+  }
+  const ttlMs = args.clampedInteger(2);
+  if (ttlMs === undefined || ttlMs < 0) {
+    reply.error(ttlMs === undefined ? ERRORS.notInteger : ERRORS.invalidTtl);
+    return;
+  }
+  const value = new LimitedValue(context);
+  const error = readNewValue(context, value);
+  if (error !== null) {
+    keyspace.newValue.discard();
+    reply.error(error);
+    return;
+  }
+  if (keyExists) keyspace.delete(bytes, start, end);
+  const expiresAtMs = ttlMs === 0 || options.absolute ? ttlMs : ttlMs + keyspace.nowMs;
+  if (value.hasExpired || (expiresAtMs !== 0 && expiresAtMs <= keyspace.expiryCutoffMs)) {
+    keyspace.newValue.discard();
+    if (keyExists) raise(context, 'del');
+  } else {
+    keyspace.newValue.putAt(bytes, start, end, expiresAtMs);
+    raise(context, 'restore');
+    keyspace.setAccessInfo(bytes, start, end, options.idleSeconds, options.frequency);
+  }
+  reply.ok();
+}
+
+/** Builds the new value from the payload. Returns an error message, or null on success. */
+function readNewValue({ args, session }: CommandContext, value: LimitedValue): string | null {
+  const { bytes } = args;
+  const start = args.start(3);
+  const end = args.end(3);
+  if (!isPayload(bytes, start, end)) return ERRORS.wrongPayload;
+  try {
+    readPayload(bytes, start, end, value, session.limits.bulkBytes);
+  } catch (error) {
+    if (error instanceof DamagedError) return ERRORS.badData;
+    if (error instanceof UnsupportedValueError) {
+      const remedy = 'read the data on the source server and store it as a supported type';
+      return `${ERRORS.badData}: the payload holds ${error.message}, which Holdfast does not support; ${remedy}`;
+    }
+    if (error instanceof TooLargeError) return value.refusal ?? ERRORS.resultTooLarge;
+    throw error;
+  }
+  return null;
+}
+
+/** Parses the options. Writes an error and returns null if they are invalid. */
+function readOptions({ args, reply }: CommandContext): Options | null {
+  const options = { replace: false, absolute: false, idleSeconds: -1, frequency: -1 };
+  for (let i = 4; i < args.count; i++) {
+    const hasNext = i + 1 < args.count;
+    if (args.equalsIgnoreCase(i, 'REPLACE')) {
+      options.replace = true;
+    } else if (args.equalsIgnoreCase(i, 'ABSTTL')) {
+      options.absolute = true;
+    } else if (args.equalsIgnoreCase(i, 'IDLETIME') && hasNext && options.frequency === -1) {
+      const seconds = args.clampedInteger(++i);
+      if (seconds === undefined || seconds < 0) {
+        reply.error(seconds === undefined ? ERRORS.notInteger : ERRORS.invalidIdleTime);
+        return null;
+      }
+      options.idleSeconds = seconds;
+    } else if (args.equalsIgnoreCase(i, 'FREQ') && hasNext && options.idleSeconds === -1) {
+      const frequency = args.clampedInteger(++i);
+      if (frequency === undefined || frequency < 0 || frequency > HIGHEST_FREQUENCY) {
+        reply.error(frequency === undefined ? ERRORS.notInteger : ERRORS.invalidFrequency);
+        return null;
+      }
+      options.frequency = frequency;
+    } else {
+      reply.error(ERRORS.syntax);
+      return null;
+    }
+  }
+  return options;
+}
+
+export const restore: CommandSpec = {
+  name: 'restore',
+  arity: -4,
+  group: 'generic',
+  since: '2.6.0',
+  summary: 'Creates a key from a payload that DUMP returned on Holdfast, Redis or Valkey.',
+  complexity: 'O(N*log(N)) for sorted sets, otherwise O(N), N = elements and their bytes',
+  // The payload may contain a stream or a hash with expiring fields.
+  formatLevel: 2,
+  flags: ['write', 'denyoom'],
+  categories: ['keyspace', 'write', 'dangerous'],
+  keys: [{ flags: ['OW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
+  scope: 'keys',
+  arguments: [
+    { name: 'key', type: 'key', keySpecIndex: 0 },
+    { name: 'ttl', type: 'integer' },
+    { name: 'serialized-value', type: 'string' },
+    { name: 'replace', type: 'pure-token', token: 'REPLACE', since: '3.0.0', flags: ['optional'] },
+    { name: 'absttl', type: 'pure-token', token: 'ABSTTL', since: '5.0.0', flags: ['optional'] },
+    {
+      name: 'seconds',
+      type: 'integer',
+      token: 'IDLETIME',
+      since: '5.0.0',
+      flags: ['optional'],
+    },
+    { name: 'frequency', type: 'integer', token: 'FREQ', since: '5.0.0', flags: ['optional'] },
+  ],
+  run,
+};

@@ -1,0 +1,49 @@
+/** Implements SCAN, which iterates over the keys of the selected database with a cursor. */
+import { globMatches } from '#base/glob.ts';
+import { readCursor, readScanOptions } from '#engine/commands/scan-options.ts';
+import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+
+function run(context: CommandContext): void {
+  const { args, keyspace, physicalDb, reply } = context;
+  const cursor = readCursor(context, 1);
+  if (cursor === undefined) return;
+  const options = readScanOptions(context, 2, 'TYPE');
+  if (options === undefined) return;
+  const { patternAt, type: wanted } = options;
+  const patternStart = patternAt === 0 ? 0 : args.start(patternAt);
+  const patternEnd = patternAt === 0 ? 0 : args.end(patternAt);
+  reply.array(2);
+  const at = reply.beginArray();
+  let count = 0;
+  const next = keyspace.scan(physicalDb, cursor, options.count, (bytes, start, end, type) => {
+    if (wanted !== '' && type.toLowerCase() !== wanted) return;
+    if (patternAt !== 0 && !globMatches(args.bytes, patternStart, patternEnd, bytes, start, end)) {
+      return;
+    }
+    reply.bulk(bytes, start, end);
+    count++;
+  });
+  reply.endArray(at, count);
+  reply.insertBulkInteger(at, next);
+}
+
+export const scan: CommandSpec = {
+  name: 'scan',
+  arity: -2,
+  group: 'generic',
+  since: '2.8.0',
+  summary: 'Returns the next batch of keys in a cursor-based scan of the selected database.',
+  complexity: 'O(1) per call, O(N) for a full scan, N = all keys',
+  flags: ['readonly'],
+  categories: ['keyspace', 'read'],
+  keys: [],
+  scope: 'whole',
+  arguments: [
+    { name: 'cursor', type: 'integer' },
+    { name: 'pattern', type: 'pattern', token: 'MATCH', flags: ['optional'] },
+    { name: 'count', type: 'integer', token: 'COUNT', flags: ['optional'] },
+    { name: 'type', since: '6.0.0', type: 'string', token: 'TYPE', flags: ['optional'] },
+  ],
+  tips: ['nondeterministic_output', 'request_policy:special', 'response_policy:special'],
+  run,
+};

@@ -1,0 +1,36 @@
+/** Implements GEOHASH, which returns the positions of members as geohash strings. */
+import { findSortedSet } from '#engine/commands/sorted-set/find-sorted-set.ts';
+import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { findPosition } from './position-arguments.ts';
+import { geohashString, type Position } from './position-score.ts';
+
+const position: Position = { longitude: 0, latitude: 0 };
+
+function run(context: CommandContext): void {
+  const { args, reply } = context;
+  const found = findSortedSet(context, 1);
+  if (found === 'refused') return;
+  reply.array(args.count - 2);
+  for (let i = 2; i < args.count; i++) {
+    if (found === 'none' || !findPosition(context, i, position)) reply.null();
+    else reply.bulkLatin1(geohashString(position));
+  }
+}
+
+export const geohash: CommandSpec = {
+  name: 'geohash',
+  arity: -2,
+  group: 'geo',
+  since: '3.2.0',
+  summary: 'Returns the positions of members as geohash strings.',
+  complexity: 'O(1) per member',
+  flags: ['readonly'],
+  categories: ['geo', 'read'],
+  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
+  scope: 'keys',
+  arguments: [
+    { name: 'key', type: 'key', keySpecIndex: 0 },
+    { name: 'member', type: 'string', flags: ['optional', 'multiple'] },
+  ],
+  run,
+};

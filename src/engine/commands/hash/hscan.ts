@@ -1,0 +1,56 @@
+/** Implements HSCAN, which iterates over the fields of a hash with a cursor. */
+import { type Elements, scanCollection } from '#engine/commands/scan-collection.ts';
+import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { findHash, replyField, replyFieldValue } from './find-hash.ts';
+
+function open(context: CommandContext): Elements {
+  const { keyspace } = context;
+  const { hashes } = keyspace;
+  return {
+    name: hashes.field,
+    isSmall: keyspace.encodingName().startsWith('listpack'),
+    first: () => hashes.first(),
+    next: () => hashes.next(),
+    scan: (cursor, count, visit) => hashes.scan(cursor, count, visit),
+    reply: () => {
+      replyField(context);
+      replyFieldValue(context);
+      return 2;
+    },
+  };
+}
+
+function run(context: CommandContext): void {
+  scanCollection(context, findHash, open);
+}
+
+export const hscan: CommandSpec = {
+  name: 'hscan',
+  arity: -3,
+  group: 'hash',
+  since: '2.8.0',
+  summary: 'Returns the next fields and values of a cursor-based scan of a hash.',
+  complexity: 'O(1) per call, O(N) for a full scan, N = fields',
+  flags: ['readonly'],
+  categories: ['hash', 'read'],
+  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
+  scope: 'keys',
+  arguments: [
+    { name: 'key', type: 'key', keySpecIndex: 0 },
+    { name: 'cursor', type: 'integer' },
+    { name: 'pattern', type: 'pattern', token: 'MATCH', flags: ['optional'] },
+    { name: 'count', type: 'integer', token: 'COUNT', flags: ['optional'] },
+  ],
+  tips: ['nondeterministic_output'],
+  run,
+};
+
+/** The variant that accepts NOVALUES, which Redis 7.4 added. */
+export const hscanWithNoValues: CommandSpec = {
+  ...hscan,
+  arguments: [
+    ...(hscan.arguments ?? []),
+    { name: 'novalues', type: 'pure-token', token: 'NOVALUES', flags: ['optional'] },
+  ],
+  run: (context) => scanCollection(context, findHash, open, 'NOVALUES'),
+};

@@ -1,0 +1,43 @@
+/**
+ * Shared implementation of BLPOP and BRPOP, which pop an element from the first non-empty list and block while all are
+ * empty.
+ */
+import { answerWithin } from '#engine/commands/blocked-command.ts';
+import { raiseShrunk } from '#engine/commands/notify.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
+import { findList } from './find-list.ts';
+
+export function blockingPop(context: CommandContext, atHead: boolean): void {
+  const end = context.args.count - 1;
+  const awaits = { from: 1, end, type: 'list', wakeOnDelete: false } as const;
+  answerWithin(context, awaits, end, atHead ? popHead : popTail);
+}
+
+function popHead(context: CommandContext): boolean {
+  return popFirst(context, true);
+}
+
+function popTail(context: CommandContext): boolean {
+  return popFirst(context, false);
+}
+
+function popFirst(context: CommandContext, atHead: boolean): boolean {
+  const { args, given, keyspace, reply } = context;
+  const { bytes } = args;
+  for (let keyAt = 1; keyAt < args.count - 1; keyAt++) {
+    const found = findList(context, keyAt);
+    if (found === 'refused') return true;
+    if (found === 'none') continue;
+    const { lists } = keyspace;
+    const start = args.start(keyAt);
+    const end = args.end(keyAt);
+    reply.array(2);
+    reply.bulk(given.bytes, given.start(keyAt), given.end(keyAt));
+    lists.seek(atHead ? 0 : lists.size - 1);
+    reply.bulkRange(lists.element);
+    lists.pop(bytes, start, end, atHead);
+    raiseShrunk(context, atHead ? 'lpop' : 'rpop', keyAt);
+    return true;
+  }
+  return false;
+}

@@ -1,0 +1,97 @@
+/** Implements SPOP, which removes and returns random members of a set. */
+import { effectBytesOf, mayWrite, replyIsLost } from '#engine/commands/memory-limits.ts';
+import { raiseShrunk } from '#engine/commands/notify.ts';
+import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { findSet, replyAllMembers } from './find-set.ts';
+
+function run(context: CommandContext): void {
+  const { args, reply } = context;
+  if (args.count > 3) {
+    reply.error(ERRORS.syntax);
+    return;
+  }
+  if (args.count === 3) {
+    popMembers(context);
+    return;
+  }
+  const found = findSet(context, 1);
+  if (found === 'refused') return;
+  if (found === 'found') {
+    popMember(context);
+    raiseShrunk(context, 'spop');
+  } else {
+    reply.null();
+  }
+}
+
+function popMembers(context: CommandContext): void {
+  const { args, keyspace, reply } = context;
+  const count = args.clampedInteger(2);
+  if (count === undefined || count < 0) {
+    reply.error(ERRORS.outOfRangePositive);
+    return;
+  }
+  const found = findSet(context, 1);
+  if (found === 'refused') return;
+  if (found === 'none' || count === 0) {
+    reply.set(0);
+    return;
+  }
+  if (count >= keyspace.sets.size) {
+    replyAllMembers(context);
+    if (replyIsLost(context)) return;
+    keyspace.delete(args.bytes, args.start(1), args.end(1));
+    raiseShrunk(context, 'spop');
+    return;
+  }
+  // Members are drawn at random, so their mean size is a good estimate.
+  const bytes = count > 1 ? (keyspace.memoryOfFound() * count) / keyspace.sets.size : 0;
+  const { replyBytes } = context.session.limits;
+  if (bytes > replyBytes) {
+    reply.error(MEMORY_ERRORS.reply(replyBytes));
+    return;
+  }
+  // Compact effects are smaller than the reply.
+  if (!keyspace.hasCompactEffects && !mayWrite(context, 0, effectBytesOf(context, 1, count, bytes)))
+    return;
+  reply.set(count);
+  for (let left = count; left > 0; left--) popMember(context);
+  raiseShrunk(context, 'spop');
+}
+
+/** Pops one random member of the most recently found set, which must not be empty. */
+function popMember({ args, keyspace, reply }: CommandContext): void {
+  const { random, scratch, sets } = keyspace;
+  const { member } = sets;
+  sets.random(random);
+  scratch.clear();
+  scratch.raw(member.bytes, member.start, member.end);
+  reply.bulk(scratch.bytes, 0, scratch.length);
+  sets.remove(args.bytes, args.start(1), args.end(1), scratch.bytes, 0, scratch.length);
+}
+
+export const spop: CommandSpec = {
+  name: 'spop',
+  arity: -2,
+  group: 'set',
+  since: '1.0.0',
+  summary: 'Removes and returns random members of a set.',
+  complexity: 'O(N), N = members popped',
+  flags: ['write', 'fast'],
+  categories: ['set', 'write'],
+  keys: [
+    {
+      flags: ['RW', 'access', 'delete'],
+      begin: { index: 1 },
+      find: { last: 0, step: 1, limit: 0 },
+    },
+  ],
+  scope: 'keys',
+  arguments: [
+    { name: 'key', type: 'key', keySpecIndex: 0 },
+    { name: 'count', since: '3.2.0', type: 'integer', flags: ['optional'] },
+  ],
+  tips: ['nondeterministic_output'],
+  run,
+};

@@ -1,0 +1,46 @@
+/**
+ * Helpers for consumer group commands: find or create a consumer, and limit how many pending entries one command
+ * changes.
+ */
+import { raise } from '#engine/commands/notify.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
+
+/**
+ * Selects the consumer named by argument `nameAt` in the current group of the key in argument `keyAt`, creating it if
+ * needed.
+ */
+export function useConsumer(context: CommandContext, keyAt: number, nameAt: number): void {
+  const { args, keyspace } = context;
+  const groups = keyspace.streamGroups;
+  const { bytes } = args;
+  const start = args.start(nameAt);
+  const end = args.end(nameAt);
+  const [keyStart, keyEnd] = [args.start(keyAt), args.end(keyAt)];
+  const { nowMs } = keyspace;
+  if (groups.createConsumer(bytes, keyStart, keyEnd, bytes, start, end, nowMs)) {
+    raise(context, 'xgroup-createconsumer', keyAt);
+  } else {
+    groups.sawConsumer(nowMs);
+  }
+}
+
+/** The size of the effect that changes one pending entry, excluding the key, group and consumer names. */
+const EFFECT_BYTES = 48;
+
+/**
+ * Returns the number of pending entries that one command may claim, redeliver or acknowledge within the limit on its
+ * effects.
+ * @param groupAt the argument that names the group. The consumer's name follows it.
+ */
+export function maxPendingChanges(
+  { args, keyspace, session }: CommandContext,
+  keyAt: number,
+  groupAt: number,
+): number {
+  const keyBytes = keyspace.hasCompactEffects ? 0 : args.length(keyAt);
+  const nameBytes = keyBytes + args.length(groupAt) + args.length(groupAt + 1);
+  return Math.max(
+    1,
+    Math.floor((session.limits.writeBytes - keyspace.effects.length) / (nameBytes + EFFECT_BYTES)),
+  );
+}

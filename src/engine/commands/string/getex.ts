@@ -1,0 +1,58 @@
+/** Implements GETEX, which returns the string stored at a key and can change its expiry. */
+import { expirationArgument, readTime, TIME_FORMS } from '#engine/commands/expiry.ts';
+import { expireAt } from '#engine/commands/generic/change-expiry.ts';
+import { raise } from '#engine/commands/notify.ts';
+import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { findString, replyValue } from './find-string.ts';
+import { readSetOptions, type SetOptions } from './set-options.ts';
+
+function run(context: CommandContext): void {
+  const options = readSetOptions(context.args, 2, 'getex');
+  if (options === null) {
+    context.reply.error(ERRORS.syntax);
+    return;
+  }
+  context.keyspace.countsLookUps = true;
+  const found = findString(context, 1);
+  if (found === 'none') context.reply.null();
+  if (found === 'found') replyAndChangeExpiry(context, options);
+}
+
+function replyAndChangeExpiry(context: CommandContext, options: SetOptions): void {
+  const { args, keyspace } = context;
+  if (options.timeForm !== null) {
+    const form = TIME_FORMS[options.timeForm];
+    const expiresAtMs = readTime(context, options.timeAt, form, 'getex', true);
+    if (expiresAtMs === undefined) return;
+    replyValue(context);
+    expireAt(context, expiresAtMs);
+    return;
+  }
+  replyValue(context);
+  if (!options.persist || keyspace.expiresAtMs === 0) return;
+  keyspace.setExpiry(args.bytes, args.start(1), args.end(1), 0);
+  raise(context, 'persist');
+}
+
+export const getex: CommandSpec = {
+  name: 'getex',
+  arity: -2,
+  group: 'string',
+  since: '6.2.0',
+  summary: 'Returns the string stored at a key and optionally sets or removes its expiry.',
+  complexity: 'O(1)',
+  flags: ['write', 'fast'],
+  categories: ['string', 'write'],
+  keys: [
+    {
+      flags: ['RW', 'access', 'update'],
+      begin: { index: 1 },
+      find: { last: 0, step: 1, limit: 0 },
+      notes: 'only the expiry is written',
+    },
+  ],
+  scope: 'keys',
+  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }, expirationArgument('PERSIST')],
+  run,
+};

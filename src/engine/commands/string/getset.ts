@@ -1,0 +1,39 @@
+/** Implements GETSET, which stores a string and returns the previous value. */
+import { raise } from '#engine/commands/notify.ts';
+import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { findString, replyValue, setToArgument } from './find-string.ts';
+
+function run(context: CommandContext): void {
+  context.keyspace.countsLookUps = true;
+  const found = findString(context, 1);
+  if (found === 'refused') return;
+  if (found === 'found') replyValue(context);
+  else context.reply.null();
+  setToArgument(context, 1, 2, 0);
+  raise(context, 'set');
+}
+
+export const getset: CommandSpec = {
+  name: 'getset',
+  arity: 3,
+  group: 'string',
+  since: '1.0.0',
+  deprecated: { since: '6.2.0', replacedBy: '`SET` with the `!GET` argument' },
+  summary: 'Stores a string at a key and returns the previous value.',
+  complexity: 'O(1)',
+  flags: ['write', 'denyoom', 'fast'],
+  categories: ['string', 'write'],
+  keys: [
+    {
+      flags: ['RW', 'access', 'update'],
+      begin: { index: 1 },
+      find: { last: 0, step: 1, limit: 0 },
+    },
+  ],
+  scope: 'keys',
+  arguments: [
+    { name: 'key', type: 'key', keySpecIndex: 0 },
+    { name: 'value', type: 'string' },
+  ],
+  run,
+};

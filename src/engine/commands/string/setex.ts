@@ -1,0 +1,34 @@
+/** Implements SETEX, which stores a string with a time to live in seconds. */
+import { readTime, TIME_FORMS } from '#engine/commands/expiry.ts';
+import { raise } from '#engine/commands/notify.ts';
+import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { setToArgument } from './find-string.ts';
+
+function run(context: CommandContext): void {
+  const expiresAtMs = readTime(context, 2, TIME_FORMS.EX, 'setex', true);
+  if (expiresAtMs === undefined) return;
+  setToArgument(context, 1, 3, expiresAtMs);
+  raise(context, 'set');
+  raise(context, 'expire');
+  context.reply.ok();
+}
+
+export const setex: CommandSpec = {
+  name: 'setex',
+  arity: 4,
+  group: 'string',
+  since: '2.0.0',
+  deprecated: { since: '2.6.12', replacedBy: '`SET` with the `EX` argument' },
+  summary: 'Stores a string at a key with a time to live in seconds.',
+  complexity: 'O(1)',
+  flags: ['write', 'denyoom'],
+  categories: ['string', 'write'],
+  keys: [{ flags: ['OW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
+  scope: 'keys',
+  arguments: [
+    { name: 'key', type: 'key', keySpecIndex: 0 },
+    { name: 'seconds', type: 'integer' },
+    { name: 'value', type: 'string' },
+  ],
+  run,
+};

@@ -1,0 +1,166 @@
+/**
+ * Runs a search command across the cluster, on the member that received it. The owner of slot 0 orders all changes of
+ * the catalog. A change is acknowledged after the owners of all slots have committed the new version.
+ */
+import { text } from '#base/bytes.ts';
+import type { Steps } from '#base/steps.ts';
+import { decodeLibraries, encodeLibraries } from '#storage/keyspace/libraries.ts';
+import { type Argument, stringOf } from '#engine/search/argument.ts';
+import { Catalog, EMPTY_CATALOG, type IndexDefinition } from '#engine/search/catalog/catalog.ts';
+import type { CatalogChange } from '#engine/search/catalog/changes.ts';
+import { SearchError } from '#engine/search/errors.ts';
+import type { IndexStatistics } from '#engine/search/index/search-index.ts';
+import type { Request } from '#engine/search/request.ts';
+import type { WriteReply } from '#engine/search/results/replies.ts';
+import { CatalogMismatchError, FanOut, RETRY_MS } from './fan-out.ts';
+import { type SearchHost, serves } from './host.ts';
+import { type Job, type Task, WAIT } from './job.ts';
+import type { LocalIndexes } from './local-indexes.ts';
+import type { Operation, ShardRequest } from './messages.ts';
+import type { ReadGuard } from './read-guard.ts';
+import { ALL_SLOTS, flagsOf, isAll, type SlotSet } from './slot-set.ts';
+import type { Transport } from './transport.ts';
+
+const CATALOG_SLOT: SlotSet = [[0, 0]];
+const DELETE_TIMEOUT_MS = 600_000;
+const SLOW_SHARD = 'a shard is unavailable, still backfilling, or needs a higher TIMEOUT';
+const UNKNOWN_OUTCOME =
+  'a shard is unavailable, paused or not upgraded, and the change may still take effect';
+
+export class Coordinator {
+  /** A shard was found to have another catalog than this member. */
+  hasSeenMismatch = false;
+  readonly #host: SearchHost;
+  readonly #indexes: LocalIndexes;
+  readonly #guard: ReadGuard;
+  readonly #transport: Transport;
+  #changes = 0;
+
+  constructor(host: SearchHost, indexes: LocalIndexes, guard: ReadGuard, transport: Transport) {
+    this.#host = host;
+    this.#indexes = indexes;
+    this.#guard = guard;
+    this.#transport = transport;
+  }
+
+  /** Runs `use` with a catalog that has every acknowledged change, and again while a shard disagrees with it. */
+  *withCatalog<Result>(job: Job, use: (catalog: Catalog) => Task<Result>): Task<Result> {
+    const { clock } = this.#host;
+    for (;;) {
+      try {
+        return yield* use(yield* this.#committedCatalog(job));
+      } catch (error) {
+        if (!(error instanceof CatalogMismatchError)) throw error;
+        this.hasSeenMismatch = true;
+      }
+      for (const endMs = clock.monotonicMs() + RETRY_MS; clock.monotonicMs() < endMs; ) yield WAIT;
+    }
+  }
+
+  /** @param args the command, whose second argument names the index. */
+  *query(
+    job: Job,
+    { id, schema }: IndexDefinition,
+    request: Request,
+    args: readonly Argument[],
+  ): Task<WriteReply> {
+    if (schema.fields.some(({ type }) => type === 'VECTOR') && !this.#host.vectors.isAvailable) {
+      throw new SearchError('ERR vector search is unavailable, because vectors.wasm was not built');
+    }
+    if (isAll(this.#host.ownedSlots)) {
+      const local = yield* this.#guard.run(job, ALL_SLOTS, {
+        start: (slots) => this.#queryLocally(id, request, slots),
+      });
+      if (local !== null && isAll(local.slots)) return local.result;
+    }
+    job.timeoutHint = SLOW_SHARD;
+    const payloads = yield* this.#fanOut(
+      { kind: 'query', name: stringOf(args[1]), indexId: id },
+      { args, acceptsReplica: job.acceptsReplica },
+      request.allowsMissingShards,
+    );
+    const parts: unknown[] = [];
+    for (const payload of payloads) {
+      parts.push(request.decode(payload));
+      yield;
+    }
+    return yield* request.merge(parts);
+  }
+
+  /** Returns the statistics of each shard. */
+  *statistics(job: Job, { id, name }: IndexDefinition): Task<IndexStatistics[]> {
+    job.timeoutHint = 'a shard is unavailable';
+    const payloads = yield* this.#fanOut(
+      { kind: 'statistics', name, indexId: id },
+      { acceptsReplica: job.acceptsReplica },
+    );
+    // A shard that has just imported slots may respond twice.
+    const byMember = payloads.map(
+      (payload) => JSON.parse(text(payload)) as [string, IndexStatistics],
+    );
+    return [...new Map(byMember).values()];
+  }
+
+  *deleteDocuments(job: Job, { id, name }: IndexDefinition): Task<void> {
+    job.timeoutMs = DELETE_TIMEOUT_MS;
+    job.timeoutHint = 'only some documents were deleted, so repeat the command';
+    yield* this.#fanOut({ kind: 'deleteDocuments', name, indexId: id });
+  }
+
+  *changeCatalog(job: Job, change: CatalogChange): Task<void> {
+    const { memberId, clock } = this.#host;
+    const changeId = `${memberId}/${clock.wallMs()}/${this.#changes++}`;
+    job.timeoutHint = UNKNOWN_OUTCOME;
+    const [next] = yield* this.#fanOut(
+      { kind: 'changeCatalog', change, changeId },
+      { slots: CATALOG_SLOT },
+    );
+    yield* this.#fanOut({ kind: 'installCatalog' }, { args: [next] });
+  }
+
+  /**
+   * Completes a change whose coordinator has failed. The owner of slot 0 sends its catalog to all shards, and the
+   * others send theirs to that owner. Returns the version that was sent.
+   */
+  *spreadCatalog(job: Job): Task<number> {
+    const { version, stored } = yield* this.#committedCatalog(job);
+    const isForAll = this.hasSeenMismatch || this.#host.ownedSlots.at(0)?.[0] === 0;
+    this.hasSeenMismatch = false;
+    const args = [encodeLibraries(stored)];
+    yield* this.#fanOut(
+      { kind: 'installCatalog' },
+      { args, slots: isForAll ? ALL_SLOTS : CATALOG_SLOT },
+    );
+    return version;
+  }
+
+  *#committedCatalog(job: Job): Task<Catalog> {
+    const { keyspace, ownedSlots } = this.#host;
+    const own = this.#indexes.currentCatalog();
+    // A transaction or script cannot wait for the commit, so its reply does.
+    if (job.isAtomic) keyspace.indexCatalog.read();
+    const isCommitted = job.isAtomic || keyspace.indexCatalog.uncommittedBatch === 0;
+    if (isCommitted && ownedSlots.length > 0 && serves(this.#host, job)) return own;
+    const slot = ownedSlots.at(0)?.[0] ?? 0;
+    const known = isCommitted ? own : EMPTY_CATALOG;
+    const [newer] = yield* this.#fanOut(
+      { kind: 'readCatalog', knownVersion: known.version },
+      { slots: [[slot, slot]] },
+    );
+    return newer.length === 0 ? known : new Catalog(decodeLibraries(newer));
+  }
+
+  *#queryLocally(indexId: number, request: Request, slots: SlotSet): Steps<WriteReply> {
+    const part = yield* request.run(this.#indexes.require(indexId), flagsOf(slots));
+    return yield* request.merge([part]);
+  }
+
+  #fanOut(
+    operation: Operation,
+    details: Partial<ShardRequest> = {},
+    allowsMissingShards = false,
+  ): Task<Uint8Array[]> {
+    const request = { operation, slots: ALL_SLOTS, acceptsReplica: false, args: [], ...details };
+    return new FanOut(this.#host, this.#transport, request).run(allowsMissingShards);
+  }
+}

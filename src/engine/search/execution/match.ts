@@ -1,0 +1,90 @@
+/** Gives access to the document that a query has just matched. One instance serves all matches of a query. */
+import { latin1 } from '#base/bytes.ts';
+import { dictionaryOf } from '#engine/search/documents/analyzer.ts';
+import type { DocumentReader } from '#engine/search/documents/document-reader.ts';
+import { BYTES_PER_UNIT } from '#engine/search/limits.ts';
+import type { Query, VectorClause } from '#engine/search/query/query.ts';
+import type { Field, IndexSchema } from '#engine/search/schema/schema.ts';
+import type { Matcher } from './matcher.ts';
+import type { QueryContext } from './query-context.ts';
+import { distanceOf } from './vector-matching.ts';
+
+/** Limits the reads of one document to about 200 MB, however many paths a request names. */
+const BYTES_PER_BOUNDED_UNIT = 1024;
+
+/** The origin of a value that a request names. `field` is set if the schema has it. */
+export type Property =
+  | { readonly kind: 'key' | 'score' }
+  | { readonly kind: 'distance'; readonly clause: VectorClause }
+  | { readonly kind: 'stored'; readonly identifier: string; readonly field: Field | undefined };
+
+export function resolveProperty(name: string, schema: IndexSchema, query: Query): Property {
+  const clause = query.distances.get(name);
+  if (clause !== undefined) return { kind: 'distance', clause };
+  if (name === '__key') return { kind: 'key' };
+  if (name === '__score') return { kind: 'score' };
+  const field = schema.fields.find((one) => one.name === name);
+  return { kind: 'stored', identifier: field?.identifier ?? name, field };
+}
+
+/** True unless the property is stored outside the schema. */
+export function isDeclared(property: Property): boolean {
+  return property.kind !== 'stored' || property.field !== undefined;
+}
+
+export class Match {
+  doc = 0;
+  /** 0 without a KNN clause. */
+  knnDistance = 0;
+  readonly #context: QueryContext;
+  readonly #query: Query;
+  readonly #matcher: Matcher;
+
+  constructor(context: QueryContext, query: Query, matcher: Matcher) {
+    this.#context = context;
+    this.#query = query;
+    this.#matcher = matcher;
+  }
+
+  key(): string {
+    const key = this.#context.contents.documents.nameOf(this.doc);
+    this.#context.budget.charge(1 + key.length / BYTES_PER_UNIT);
+    return key;
+  }
+
+  score(): number {
+    return this.#matcher.score(this.doc);
+  }
+
+  /** Returns a property as it is stored. Bytes are valid until the next call. */
+  load(property: Property): Uint8Array | string | number | null {
+    if (property.kind === 'stored') {
+      return this.#read((reader, maxBytes) => reader.load(property.identifier, maxBytes));
+    }
+    if (property.kind !== 'distance') return property.kind === 'key' ? this.key() : this.score();
+    if (property.clause === this.#query.knn) return this.knnDistance;
+    return distanceOf(this.#context, property.clause, this.doc);
+  }
+
+  loadAll(visit: (name: string, value: Uint8Array) => void): void {
+    this.#read((reader, maxBytes) => reader.loadAll(maxBytes, visit));
+  }
+
+  /** Returns a property for sorting or computing. A NUMERIC field comes from the index, as a number. */
+  value(property: Property): string | number | null {
+    if (property.kind === 'stored' && property.field?.type === 'NUMERIC') {
+      return this.#context.contents.termIndex.firstNumber(this.doc, dictionaryOf(property.field));
+    }
+    const value = this.load(property);
+    return value instanceof Uint8Array ? latin1(value) : value;
+  }
+
+  #read<Result>(read: (reader: DocumentReader, maxBytes: number) => Result): Result {
+    const { contents, memory, budget } = this.#context;
+    const reader = contents.openIndexed(this.doc);
+    const result = read(reader, memory.leftBytes);
+    budget.charge(3 + reader.bytesRead / BYTES_PER_UNIT);
+    budget.chargeBounded(reader.bytesRead / BYTES_PER_BOUNDED_UNIT);
+    return result;
+  }
+}

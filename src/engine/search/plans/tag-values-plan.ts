@@ -1,0 +1,68 @@
+/** Implements FT.TAGVALS. It reads the tags of each document, because a dictionary also covers other slots. */
+import type { Steps } from '#base/steps.ts';
+import { dictionaryOf } from '#engine/search/documents/analyzer.ts';
+import { execute } from '#engine/search/execution/execute.ts';
+import type { QueryContext } from '#engine/search/execution/query-context.ts';
+import { type Budgets, BYTES_PER_UNIT } from '#engine/search/limits.ts';
+import { CommonOptions } from '#engine/search/query/common-options.ts';
+import type { Query } from '#engine/search/query/query.ts';
+import type { WriteReply } from '#engine/search/results/replies.ts';
+import { TopRows } from '#engine/search/results/top-rows.ts';
+import { compareValues } from '#engine/search/results/values.ts';
+import type { TagField } from '#engine/search/schema/schema.ts';
+import type { Plan } from './plan.ts';
+
+const ALL: Query = { filter: { kind: 'all' }, knn: null, distances: new Map(), termCount: 1 };
+
+class DistinctTags extends TopRows<string> {
+  readonly #seen = new Set<string>();
+
+  constructor(budgets: Budgets) {
+    super(Infinity, compareValues, budgets);
+  }
+
+  override add(tag: string): void {
+    if (!this.#seen.has(tag)) this.push(tag);
+    this.#seen.add(tag);
+  }
+}
+
+export class TagValuesPlan implements Plan<string> {
+  readonly options = new CommonOptions();
+  readonly #dictionary: number;
+
+  constructor(field: TagField) {
+    this.#dictionary = dictionaryOf(field);
+  }
+
+  *run(context: QueryContext): Steps<{ total: number; rows: string[] }> {
+    const { termIndex } = context.contents;
+    const tags = new DistinctTags(context);
+    yield* execute(context, ALL, ({ doc }) => {
+      for (let at = termIndex.lengthOf(doc, this.#dictionary) - 1; at >= 0; at--) {
+        const tag = termIndex.terms.text(termIndex.termAt(doc, this.#dictionary, at));
+        context.budget.charge(1 + tag.length / BYTES_PER_UNIT);
+        tags.add(tag);
+      }
+    });
+    const rows = yield* tags.drain();
+    return { total: rows.length, rows };
+  }
+
+  *merge(
+    rowsByShard: readonly (readonly string[])[],
+    _total: number,
+    budgets: Budgets,
+  ): Steps<WriteReply> {
+    const tags = new DistinctTags(budgets);
+    for (const tag of rowsByShard.values().flatMap((rows) => rows)) {
+      tags.add(tag);
+      if (budgets.budget.spend(2)) yield;
+    }
+    const sorted = yield* tags.drain();
+    return (reply) => {
+      reply.set(sorted.length);
+      for (const tag of sorted) reply.bulkLatin1(tag);
+    };
+  }
+}
