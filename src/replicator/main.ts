@@ -3,7 +3,7 @@
  * with status 2 if it cannot run. It may be killed at any time, so it has no shutdown procedure.
  */
 import { pino } from 'pino';
-import { serve } from '#backup/companion/server.ts';
+import { serve } from '#service/companion/server.ts';
 import { RedisSource } from '#replicator/redis/source.ts';
 import { replicatorMetrics } from '#replicator/runtime/metrics.ts';
 import { ReplicatorService } from '#replicator/runtime/service.ts';

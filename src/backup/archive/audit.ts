@@ -12,7 +12,7 @@ import {
   type Timeline,
 } from '#backup/timeline/chain.ts';
 import { neededFrom, startTimeOf } from '#backup/timeline/windows.ts';
-import { countTransientBytes } from '#node/gc/collect.ts';
+import { countTransientBytes } from '#service/gc/collect.ts';
 import type { Archive } from './archive.ts';
 import { scanRanges } from './listing.ts';
 import { isUnreadable } from './load.ts';

@@ -9,10 +9,10 @@ import { type Base, type Chain, isSameChain } from '#backup/timeline/chain.ts';
 import { expiredOf } from '#backup/timeline/retention.ts';
 import { blockerOf, coveragesOf, damageAfter, startTimeOf } from '#backup/timeline/windows.ts';
 import { BaseBackup } from './base-backup.ts';
-import { LastError } from '#backup/companion/last-error.ts';
+import { LastError } from '#service/companion/last-error.ts';
 import type { ShardArchiver } from './shard-archiver.ts';
 import type { TimelineCache } from './timeline-cache.ts';
-import { pause } from '#backup/companion/wait.ts';
+import { pause } from '#service/companion/wait.ts';
 
 const POLL_MS = 250;
 const MAINTENANCE_INTERVAL_MS = 3_600_000;

@@ -6,7 +6,7 @@ import {
   readConfig,
   storeVersionOf,
   tlsVersionOf,
-} from '#backup/companion/config-file.ts';
+} from '#service/companion/config-file.ts';
 
 export interface LoadedConfig extends ArchiverConfig {
   /** Changes with the certificates for the members. */

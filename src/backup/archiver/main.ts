@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pino } from 'pino';
 import { ArchiverMetrics } from './metrics.ts';
-import { serve } from '#backup/companion/server.ts';
+import { serve } from '#service/companion/server.ts';
 import { ArchiverService, DRAIN_MS } from './service.ts';
 
 /** A request to an unreachable store can take minutes. Abandoning it is safe, because objects appear atomically. */

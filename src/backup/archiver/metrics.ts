@@ -1,7 +1,7 @@
 /** Exports the archiver's Prometheus metrics. */
 import { Counter } from 'prom-client';
 import type { ArchiverStatus } from '#protocol/backup/archiver.ts';
-import { type GaugeDefinitions, StatusMetrics } from '#backup/companion/status-metrics.ts';
+import { type GaugeDefinitions, StatusMetrics } from '#service/companion/status-metrics.ts';
 
 type Sample = Pick<ArchiverStatus, 'windows' | 'gaps' | 'lagMs' | 'error'>;
 

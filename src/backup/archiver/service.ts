@@ -4,8 +4,8 @@ import type { ArchiverStatus } from '#protocol/backup/archiver.ts';
 import { ClusterArchiver, type Observers } from './cluster-archiver.ts';
 import { loadConfig, type LoadedConfig } from './config.ts';
 import { SplitWatcher } from './split-watcher.ts';
-import { LastError } from '#backup/companion/last-error.ts';
-import { pause } from '#backup/companion/wait.ts';
+import { LastError } from '#service/companion/last-error.ts';
+import { pause } from '#service/companion/wait.ts';
 
 /** The files are polled, because Kubernetes replaces them through a symbolic link. */
 const POLL_MS = 250;

@@ -19,8 +19,8 @@ import { ORIGIN } from '#storage/feed/position.ts';
 import { type ChainWriter, isChainDamage } from './chain-writer.ts';
 import { ChainEnd, type EndReason, feedError } from './errors.ts';
 import type { ShardMembers } from './shard-members.ts';
-import { LastError } from '#backup/companion/last-error.ts';
-import { pause, waitFor } from '#backup/companion/wait.ts';
+import { LastError } from '#service/companion/last-error.ts';
+import { pause, waitFor } from '#service/companion/wait.ts';
 
 /** A request costs a member far more than an entry, so a reader that has caught up lets entries accumulate. */
 const POLL_MS = 250;

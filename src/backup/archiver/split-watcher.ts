@@ -2,8 +2,8 @@
 import type { Logger } from 'pino';
 import type { ArchiverConfig, SplitCheck } from '#protocol/backup/archiver.ts';
 import { switchoverToken } from '#protocol/backup/names.ts';
-import { LastError } from '#backup/companion/last-error.ts';
-import { pause } from '#backup/companion/wait.ts';
+import { LastError } from '#service/companion/last-error.ts';
+import { pause } from '#service/companion/wait.ts';
 import { SwitchoverRecord, withRecordStores } from '#backup/switchover/record.ts';
 
 const POLL_MS = 5000;

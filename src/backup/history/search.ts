@@ -5,7 +5,7 @@
 import type { HistoryEvent } from '#protocol/backup/archive-tasks.ts';
 import type { Period } from '#protocol/backup/archiver.ts';
 import { lastTimeOf } from '#backup/timeline/chain.ts';
-import { countTransientBytes } from '#node/gc/collect.ts';
+import { countTransientBytes } from '#service/gc/collect.ts';
 import { BatchScanner, type WatchedKey } from './batch-scanner.ts';
 import { MassDeletions } from './mass-deletions.ts';
 import { SegmentScan } from './segment-scan.ts';

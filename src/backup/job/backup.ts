@@ -18,7 +18,7 @@ import { SnapshotStatistics } from '#backup/convert/statistics.ts';
 import { type SizedFile, withoutSettings } from '#backup/convert/without-settings.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';
 import { invariant } from '#base/invariant.ts';
-import { countTransientBytes } from '#node/gc/collect.ts';
+import { countTransientBytes } from '#service/gc/collect.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { type Cut, cutShards } from './cut-points.ts';
 import { BackupJobError } from './errors.ts';

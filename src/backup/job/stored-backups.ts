@@ -16,7 +16,7 @@ import {
 import type { ListedBackup } from '#protocol/backup/task.ts';
 import { MAGIC_TEXT } from '#backup/store/encrypted-format.ts';
 import { type Store, StoreError, type StoreErrorCode } from '#backup/store/store.ts';
-import { countTransientBytes } from '#node/gc/collect.ts';
+import { countTransientBytes } from '#service/gc/collect.ts';
 import { SnapshotCorruptError } from '#storage/snapshot/format.ts';
 import type { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { BackupJobError } from './errors.ts';

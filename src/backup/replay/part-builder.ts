@@ -6,7 +6,7 @@ import type { Progress } from '#backup/job/progress.ts';
 import { readPart } from '#backup/job/stored-backups.ts';
 import type { Store } from '#backup/store/store.ts';
 import { FrameCursor } from '#storage/feed/frames.ts';
-import { countTransientBytes } from '#node/gc/collect.ts';
+import { countTransientBytes } from '#service/gc/collect.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { Catalog } from '#engine/search/catalog/catalog.ts';
 import type { SnapshotHead } from '#storage/snapshot/format.ts';

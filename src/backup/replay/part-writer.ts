@@ -7,7 +7,7 @@ import type { Part } from '#protocol/backup/manifest.ts';
 import { SnapshotStatistics } from '#backup/convert/statistics.ts';
 import type { Store } from '#backup/store/store.ts';
 import { ByteWriter } from '#base/bytes.ts';
-import { countTransientBytes } from '#node/gc/collect.ts';
+import { countTransientBytes } from '#service/gc/collect.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { SnapshotHead } from '#storage/snapshot/format.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';

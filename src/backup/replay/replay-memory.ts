@@ -1,7 +1,7 @@
 /** Manages the keyspace of a replay. It does the memory maintenance that a member does between commands. */
 import { randomInt } from 'node:crypto';
 import { BackupJobError } from '#backup/job/errors.ts';
-import { collectGarbage } from '#node/gc/collect.ts';
+import { collectGarbage } from '#service/gc/collect.ts';
 import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
 

@@ -6,7 +6,7 @@ import { networkInterfaces } from 'node:os';
 import { connect as tlsConnect } from 'node:tls';
 import type { ConnectionOptions as TlsConnectionOptions, TLSSocket } from 'node:tls';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { IoThreadPool } from '#node/io-threads/pool.ts';
+import { IoThreadPool } from '#node/net/io-threads/pool.ts';
 import { testTransport } from '#node/io/testing/paths.ts';
 import type { ClientConnection, ClientHandler, Clients } from '#node/shard/ports.ts';
 import { ClientListener } from './clients.ts';

@@ -18,7 +18,7 @@
  */
 import { totalmem } from 'node:os';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
-import { collectGarbage, shrinkHeap } from '#node/gc/collect.ts';
+import { collectGarbage, shrinkHeap } from '#service/gc/collect.ts';
 
 const MIB = 1024 * 1024;
 /** Collections begin this far below the limit, or at three quarters of a small limit. */

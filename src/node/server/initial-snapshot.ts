@@ -19,7 +19,7 @@ import type {
   InitialSnapshotCheck,
 } from '#node/admin/handler.ts';
 import type { InitialSnapshotStore } from '#node/admin/member-admin.ts';
-import { countTransientBytes } from '#node/gc/collect.ts';
+import { countTransientBytes } from '#service/gc/collect.ts';
 import {
   openSnapshots,
   type SnapshotDirectory,

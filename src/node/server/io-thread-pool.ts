@@ -4,7 +4,7 @@ import type { Logger } from 'pino';
 import { affordableIoThreads } from '#protocol/config/budget.ts';
 import type { Options } from '#protocol/config/options.ts';
 import type { Transport } from '#node/io/transport.ts';
-import { IoThreadPool, ioThreadSettings } from '#node/io-threads/pool.ts';
+import { IoThreadPool, ioThreadSettings } from '#node/net/io-threads/pool.ts';
 import type { TlsFiles } from '#node/net/tls-files.ts';
 
 /** Returns null if the command thread handles all sockets. */

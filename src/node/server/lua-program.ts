@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Logger } from 'pino';
 import type { LuaParts } from '#node/session/host.ts';
-import { collectGarbage } from '#node/gc/collect.ts';
+import { collectGarbage } from '#service/gc/collect.ts';
 
 /** The log level for each level of redis.log. */
 const LEVELS = ['debug', 'debug', 'info', 'warn'] as const;

@@ -16,7 +16,7 @@ import {
   type HostedProgram,
   type HeartbeatEvent,
   HeartbeatThread,
-} from '#node/heartbeat/heartbeat.ts';
+} from '#node/net/heartbeat/heartbeat.ts';
 import type { Transport } from '#node/io/transport.ts';
 import type { PeerIdentity } from '#node/net/hello.ts';
 import { type PeerEvents, PeerLinks } from '#node/net/peers.ts';

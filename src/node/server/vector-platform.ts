@@ -5,7 +5,7 @@ import { availableParallelism } from 'node:os';
 import type { Logger } from 'pino';
 import { affordableIoThreads } from '#protocol/config/budget.ts';
 import type { Options } from '#protocol/config/options.ts';
-import { LinkPool } from '#node/vector-threads/pool.ts';
+import { LinkPool } from '#node/server/vector-threads/pool.ts';
 import type { VectorPlatform } from '#engine/vectors/platform.ts';
 
 const MAX_THREADS = 8;

@@ -5,7 +5,7 @@ import {
   readConfig,
   storeVersionOf,
   tlsVersionOf,
-} from '#backup/companion/config-file.ts';
+} from '#service/companion/config-file.ts';
 import type { ReplicatorConfig } from '#protocol/replicator/config.ts';
 
 export interface LoadedConfig extends ReplicatorConfig {

@@ -1,6 +1,6 @@
 /** Exports the replicator's Prometheus metrics. */
 import type { ReplicatorStatus } from '#protocol/replicator/status.ts';
-import { type GaugeDefinitions, StatusMetrics } from '#backup/companion/status-metrics.ts';
+import { type GaugeDefinitions, StatusMetrics } from '#service/companion/status-metrics.ts';
 
 type Sample = Pick<ReplicatorStatus, 'lagMs' | 'error' | 'stopReason' | 'doneBytes' | 'totalBytes'>;
 

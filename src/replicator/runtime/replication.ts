@@ -1,8 +1,8 @@
 /** Takes one source through the stages. The members hold all durable state, so each attempt begins by reading it. */
 import { setMaxListeners } from 'node:events';
 import type { Logger } from 'pino';
-import { LastError } from '#backup/companion/last-error.ts';
-import { pause, waitFor } from '#backup/companion/wait.ts';
+import { LastError } from '#service/companion/last-error.ts';
+import { pause, waitFor } from '#service/companion/wait.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import { Progress } from '#backup/job/progress.ts';
 import type {

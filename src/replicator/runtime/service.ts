@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'pino';
-import { LastError } from '#backup/companion/last-error.ts';
-import { pause } from '#backup/companion/wait.ts';
+import { LastError } from '#service/companion/last-error.ts';
+import { pause } from '#service/companion/wait.ts';
 import type { CutoverCheck, CutoverResult, ReplicatorStatus } from '#protocol/replicator/status.ts';
 import type { FenceMode, SourceFactory } from '#replicator/target/source.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';

@@ -1,13 +1,13 @@
 /**
  * Simulates the heartbeat threads of a shard. Each is a separate actor with its own links, and keeps running while its
  * command thread is paused. Both sides of the shared state are production code. Threads interleave here only between
- * whole events; `src/node/heartbeat/interleaving.test.ts` tests the interleavings within an event.
+ * whole events; `src/node/net/heartbeat/interleaving.test.ts` tests the interleavings within an event.
  */
 import type { Clock } from '#base/clock.ts';
-import { CELL_BYTES, SharedWords } from '#node/heartbeat/cell.ts';
-import { CommandSide } from '#node/heartbeat/command-side.ts';
-import { HeartbeatSide, type HeartbeatTiming } from '#node/heartbeat/heartbeat-side.ts';
-import { decodeBeat, encodeBeat, FRAME_ACK, FRAME_HEARTBEAT } from '#node/heartbeat/message.ts';
+import { CELL_BYTES, SharedWords } from '#node/net/heartbeat/cell.ts';
+import { CommandSide } from '#node/net/heartbeat/command-side.ts';
+import { HeartbeatSide, type HeartbeatTiming } from '#node/net/heartbeat/heartbeat-side.ts';
+import { decodeBeat, encodeBeat, FRAME_ACK, FRAME_HEARTBEAT } from '#node/net/heartbeat/message.ts';
 import { SimNetwork } from './network.ts';
 import type { World } from './world.ts';
 

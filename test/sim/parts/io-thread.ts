@@ -1,11 +1,11 @@
 /**
- * Simulates an I/O thread between a client and a member, using the real connection class of `src/node/io-threads`. The
- * thread's messages arrive late but in order, and input arrives in pieces. The member therefore writes to clients that
- * have disconnected, and receives commands from clients that it has closed. Replies reach the client immediately,
+ * Simulates an I/O thread between a client and a member, using the real connection class of `src/node/net/io-threads`.
+ * The thread's messages arrive late but in order, and input arrives in pieces. The member therefore writes to clients
+ * that have disconnected, and receives commands from clients that it has closed. Replies reach the client immediately,
  * because the rules check them at the time they are sent.
  */
-import { IoThreadConnection } from '#node/io-threads/connection.ts';
-import { ASK, BYTES, CLOSE, DESTROY } from '#node/io-threads/messages.ts';
+import { IoThreadConnection } from '#node/net/io-threads/connection.ts';
+import { ASK, BYTES, CLOSE, DESTROY } from '#node/net/io-threads/messages.ts';
 import type { ClientHandler, Clients } from '#node/shard/ports.ts';
 import type { SimConnection } from '../clients/client.ts';
 import type { World } from './world.ts';

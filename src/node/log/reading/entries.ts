@@ -3,7 +3,7 @@
  * forward and verifies each entry.
  */
 import { invariant } from '#base/invariant.ts';
-import { countTransientBytes } from '#node/gc/collect.ts';
+import { countTransientBytes } from '#service/gc/collect.ts';
 import type { Entry } from '#protocol/log/entry.ts';
 import { LogCorruptionError } from '#node/log/errors.ts';
 import type { Files } from '#node/log/files.ts';

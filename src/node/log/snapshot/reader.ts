@@ -3,7 +3,7 @@
  * and every frame is verified before any of its bytes are returned.
  */
 import { invariant } from '#base/invariant.ts';
-import { countTransientBytes } from '#node/gc/collect.ts';
+import { countTransientBytes } from '#service/gc/collect.ts';
 import type { KeyRing } from '#node/log/cipher.ts';
 import { SnapshotDamagedError } from '#node/log/errors.ts';
 import type { Files } from '#node/log/files.ts';

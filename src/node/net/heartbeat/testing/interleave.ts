@@ -3,7 +3,7 @@
  * suspended midway, so each step reruns it from the start: earlier accesses are replayed from a record, the next access
  * goes to memory, and the one after that throws to abort the run.
  */
-import type { Words } from '#node/heartbeat/cell.ts';
+import type { Words } from '#node/net/heartbeat/cell.ts';
 
 /** One thread. `make` builds its state before the other thread exists, and `act` runs on that state. */
 export interface Thread<S, T> {

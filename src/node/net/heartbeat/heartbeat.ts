@@ -152,7 +152,7 @@ export class HeartbeatThread {
       epochNs: this.#epochNs,
       hostedProgram,
     };
-    const url = new URL(import.meta.resolve('#node/heartbeat/heartbeat-worker.ts'));
+    const url = new URL(import.meta.resolve('#node/net/heartbeat/heartbeat-worker.ts'));
     const worker = new Worker(url, {
       workerData,
       transferList: hostedProgram === null ? [] : [hostedProgram.port],

@@ -17,7 +17,7 @@ export class LinkThread {
 
   /** Throws if the system cannot start a thread. */
   constructor(events: LinkThreadEvents) {
-    const url = new URL(import.meta.resolve('#node/vector-threads/link-worker.ts'));
+    const url = new URL(import.meta.resolve('#node/server/vector-threads/link-worker.ts'));
     let reason = 'the link thread exited';
     this.#worker = new Worker(url, {
       execArgv: [],

@@ -72,7 +72,7 @@ export class IoThread implements PipeEvents {
       toCommand: new SharedArrayBuffer(PIPE_BYTES),
       fromCommand: new SharedArrayBuffer(PIPE_BYTES),
     };
-    const url = new URL(import.meta.resolve('#node/io-threads/io-worker.ts'));
+    const url = new URL(import.meta.resolve('#node/net/io-threads/io-worker.ts'));
     const worker = new Worker(url, { workerData, execArgv: [] });
     const wake = (): void => worker.postMessage(WAKE);
     this.#worker = worker;

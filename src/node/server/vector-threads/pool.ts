@@ -1,5 +1,5 @@
 /** Runs link jobs on threads. A thread starts only when a job finds no idle one, and may die at any time. */
-import { collectGarbage } from '#node/gc/collect.ts';
+import { collectGarbage } from '#service/gc/collect.ts';
 import type { LinkJob, LinkThreads } from '#engine/vectors/platform.ts';
 import { LinkThread } from './link-thread.ts';
 
