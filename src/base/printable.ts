@@ -27,3 +27,8 @@ export function quote(name: string): string {
     );
   return `"${shown}"${name.length > SHOWN_BYTES ? '…' : ''}`;
 }
+
+/** Describes a property that differs between the two sides of a copy. */
+export function contrast(source: string | number, target: string | number): string {
+  return `${source} in the source, ${target} in the target`;
+}

@@ -1,9 +1,9 @@
 /** Collects the keys that change in the source, from the keyspace notifications of all its primaries. */
 import { within } from '#management/within.ts';
-import type { Client, Key } from './client/client.ts';
-import type { Connection } from './client/connection.ts';
-import { logIn } from './client/endpoint.ts';
-import { orNull } from './errors.ts';
+import type { Client, Key } from '#clients/redis/client.ts';
+import type { Connection } from '#clients/redis/connection.ts';
+import { logIn } from '#clients/redis/endpoint.ts';
+import { orNull } from '#clients/redis/errors.ts';
 import { PAGE_KEYS } from './scan.ts';
 
 const MAX_BACKLOG_BYTES = 64 * 1024 * 1024;

@@ -11,11 +11,11 @@ import {
   retrying,
   type Sides,
   withSides,
-} from './client/client.ts';
-import type { Endpoint } from './client/endpoint.ts';
-import { type History, lostPrimary } from './client/history.ts';
+} from '#clients/redis/client.ts';
+import type { Endpoint } from '#clients/redis/endpoint.ts';
+import { type History, lostPrimary } from '#clients/redis/history.ts';
 import { describeKey, type Difference } from './difference.ts';
-import { CopyError, orNull } from './errors.ts';
+import { CopyError, orNull } from '#clients/redis/errors.ts';
 import { compareLibraries } from './functions.ts';
 import { compareIndexes } from './indexes/indexes.ts';
 import { DEFAULT_PARALLEL, scanKeys } from './scan.ts';

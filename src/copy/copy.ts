@@ -5,11 +5,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Activity, activityOf } from './activity.ts';
 import { Changes } from './changes.ts';
-import { type Key, retrying, type Sides, withSides } from './client/client.ts';
-import type { Endpoint } from './client/endpoint.ts';
+import { type Key, retrying, type Sides, withSides } from '#clients/redis/client.ts';
+import type { Endpoint } from '#clients/redis/endpoint.ts';
 import { compareSides, type Comparison } from './compare.ts';
 import { describeKey } from './difference.ts';
-import { CopyError, RefusedError, ReplyError } from './errors.ts';
+import { CopyError, RefusedError, ReplyError } from '#clients/redis/errors.ts';
 import { copyLibraries } from './functions.ts';
 import { type GuardOptions, LossError, SourceGuard } from './guard.ts';
 import { copyIndexes } from './indexes/indexes.ts';

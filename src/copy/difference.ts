@@ -1,6 +1,6 @@
 /** Describes how a key, a function library or an index differs. Descriptions contain names, but no values. */
 import { quote } from '#base/printable.ts';
-import type { Key } from './client/client.ts';
+import type { Key } from '#clients/redis/client.ts';
 
 export interface Difference {
   readonly kind: 'missing' | 'extra' | 'type' | 'value' | 'expiry' | 'unknown';
@@ -10,8 +10,4 @@ export interface Difference {
 
 export function describeKey({ database, name }: Key): string {
   return `key ${quote(name)} in database ${database}`;
-}
-
-export function contrast(source: string | number, target: string | number): string {
-  return `${source} in the source, ${target} in the target`;
 }

@@ -1,8 +1,8 @@
 /** Compares and copies function libraries as source code, which does not depend on a payload version. */
-import type { Client, Sides } from './client/client.ts';
-import { recordOf } from './client/connection.ts';
+import type { Client, Sides } from '#clients/redis/client.ts';
+import { recordOf } from '#clients/redis/connection.ts';
 import type { Difference } from './difference.ts';
-import { ifSupported } from './errors.ts';
+import { ifSupported } from '#clients/redis/errors.ts';
 import type { Confirm } from './guard.ts';
 
 type CodeByName = Map<string, string>;

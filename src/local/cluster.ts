@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { NodeClient } from '#admin-client/client.ts';
+import type { NodeClient } from '#clients/admin/client.ts';
 import type {
   SwitchoverResult,
   TokenTrust,
@@ -13,7 +13,7 @@ import type {
   MemberStatus,
   Settings,
   UserSetting,
-} from '#admin-client/wire.ts';
+} from '#clients/admin/wire.ts';
 import type { ClusterAccess, ShardAccess } from '#protocol/backup/task.ts';
 import type { Options } from '#protocol/config/options.ts';
 import { type Member, shardNames } from '#operator/topology/members.ts';

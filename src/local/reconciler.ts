@@ -3,9 +3,9 @@
  * needs, and performs the next step. The caller starts and stops the members' processes.
  */
 import { join } from 'node:path';
-import type { NodeClient } from '#admin-client/client.ts';
-import { NodeClientError } from '#admin-client/errors.ts';
-import type { PeerHint, Settings, TokenTrust } from '#admin-client/wire.ts';
+import type { NodeClient } from '#clients/admin/client.ts';
+import { NodeClientError } from '#clients/admin/errors.ts';
+import type { PeerHint, Settings, TokenTrust } from '#clients/admin/wire.ts';
 import { unreachable } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { effectiveParameters } from '#protocol/config/parameters.ts';

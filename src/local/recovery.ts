@@ -4,8 +4,8 @@
  */
 import { rmSync } from 'node:fs';
 import { dirname } from 'node:path';
-import type { NodeClient } from '#admin-client/client.ts';
-import { isPermanentRefusal, NodeClientError } from '#admin-client/errors.ts';
+import type { NodeClient } from '#clients/admin/client.ts';
+import { isPermanentRefusal, NodeClientError } from '#clients/admin/errors.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import { shellWord } from '#base/shell-word.ts';
 import { describeRemainder, planRecovery, remainderOf } from '#operator/topology/recovery.ts';

@@ -1,7 +1,7 @@
 /** Migrates slots between the shards of a local cluster, and retires the shards that are left empty. */
-import type { NodeClient } from '#admin-client/client.ts';
-import { NodeClientError } from '#admin-client/errors.ts';
-import { surveySlots } from '#admin-client/slot-survey.ts';
+import type { NodeClient } from '#clients/admin/client.ts';
+import { NodeClientError } from '#clients/admin/errors.ts';
+import { surveySlots } from '#clients/admin/slot-survey.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { planResharding } from '#operator/topology/resharding.ts';
 import type { ShardView } from '#operator/topology/shard.ts';

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { type Endpoint, urlEndpoint } from '#copy/client/endpoint.ts';
+import { type Endpoint, urlEndpoint } from '#clients/redis/endpoint.ts';
 import { copyEndpoints, type CopyOptions, type CopyResult } from '#copy/copy.ts';
 import { startStandalone } from './redis-server.ts';
 

@@ -9,7 +9,7 @@ import { Cluster, Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { CLUSTERS, Kubernetes } from '#cli/testing/kubernetes.ts';
-import { type Endpoint, urlEndpoint } from '#copy/client/endpoint.ts';
+import { type Endpoint, urlEndpoint } from '#clients/redis/endpoint.ts';
 import { compareEndpoints } from '#copy/compare.ts';
 import { copyEndpoints, type CopyOptions, type CopyResult } from '#copy/copy.ts';
 import { LocalCluster } from '#local/cluster.ts';

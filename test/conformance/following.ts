@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { pino } from 'pino';
 import { expect, onTestFinished } from 'vitest';
 import type { ClusterAccess } from '#protocol/backup/task.ts';
-import { type Endpoint, urlEndpoint } from '#copy/client/endpoint.ts';
+import { type Endpoint, urlEndpoint } from '#clients/redis/endpoint.ts';
 import { compareEndpoints } from '#copy/compare.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';

@@ -3,7 +3,7 @@
  * killed. Two cells of the matrix run by default, and all six with FOLLOW_FULL=1.
  */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { urlEndpoint } from '#copy/client/endpoint.ts';
+import { urlEndpoint } from '#clients/redis/endpoint.ts';
 import { compareEndpoints } from '#copy/compare.ts';
 import type { LocalCluster } from '#local/cluster.ts';
 import { hasServer } from '../conformance/oracles.ts';

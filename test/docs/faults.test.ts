@@ -43,7 +43,7 @@ const KUBERNETES_TEXTS = [
 
 test('every quoted text comes from Holdfast or from Kubernetes', () => {
   const sources = [
-    'admin-client',
+    'clients/admin',
     'api',
     'backup',
     'cli',

@@ -3,10 +3,6 @@ import { type Module, NODE_MODULES } from './node-modules.ts';
 
 export const MODULES: Record<string, Module> = {
   ...NODE_MODULES,
-  'src/admin-client': {
-    pure: false,
-    may: ['#base', '#storage/feed', '#storage/following', 'node:'],
-  },
   'src/api': { pure: true, may: ['#base'] },
   'src/backup/archive': {
     pure: false,
@@ -27,9 +23,9 @@ export const MODULES: Record<string, Module> = {
   'src/backup/archiver': {
     pure: false,
     may: [
-      '#admin-client',
       '#backup',
       '#base',
+      '#clients/admin',
       '#protocol/backup',
       '#service/companion',
       '#storage/feed',
@@ -67,9 +63,9 @@ export const MODULES: Record<string, Module> = {
   'src/backup/job': {
     pure: false,
     may: [
-      '#admin-client',
       '#backup',
       '#base',
+      '#clients/admin',
       '#engine/search/catalog/catalog.ts',
       '#protocol/backup',
       '#protocol/config/budget.ts',
@@ -121,6 +117,7 @@ export const MODULES: Record<string, Module> = {
       '#api',
       '#backup',
       '#base',
+      '#clients/redis',
       '#console/server',
       '#copy',
       '#gateway',
@@ -135,6 +132,11 @@ export const MODULES: Record<string, Module> = {
     ],
   },
   'src/cli/format': { pure: true, may: ['#management/model'] },
+  'src/clients/admin': {
+    pure: false,
+    may: ['#base', '#storage/feed', '#storage/following', 'node:'],
+  },
+  'src/clients/redis': { pure: false, may: ['#base', '#protocol/resp', 'node:'] },
   'src/console/protocol': { pure: true, may: ['#api', '#management/model'] },
   'src/console/server': {
     pure: false,
@@ -176,10 +178,10 @@ export const MODULES: Record<string, Module> = {
     pure: false,
     may: [
       '#base',
+      '#clients/redis',
       '#engine/commands/table.ts',
       '#kube/object.ts',
       '#management',
-      '#protocol/resp',
       'node:',
     ],
   },
@@ -206,9 +208,9 @@ export const MODULES: Record<string, Module> = {
   'src/local': {
     pure: false,
     may: [
-      '#admin-client',
       '#api',
       '#base',
+      '#clients/admin',
       '#kube/errors.ts',
       '#kube/kinds.ts',
       '#kube/object.ts',
@@ -266,9 +268,9 @@ export const MODULES: Record<string, Module> = {
   'src/operator/controllers': {
     pure: false,
     may: [
-      '#admin-client',
       '#api',
       '#base',
+      '#clients/admin',
       '#kube',
       '#operator',
       '#protocol/acl',
@@ -299,7 +301,7 @@ export const MODULES: Record<string, Module> = {
   },
   'src/operator/topology': {
     pure: true,
-    may: ['#admin-client/wire.ts', '#api', '#base', '#protocol/backup', '#protocol/replicator'],
+    may: ['#api', '#base', '#clients/admin/wire.ts', '#protocol/backup', '#protocol/replicator'],
   },
   'src/replicator/main.ts': { pure: false, may: ['#replicator', '#service/companion', 'pino'] },
   'src/replicator/redis': {
@@ -307,7 +309,7 @@ export const MODULES: Record<string, Module> = {
     may: [
       '#backup',
       '#base',
-      '#copy',
+      '#clients/redis',
       '#engine/commands',
       '#engine/search',
       '#protocol/replicator',
@@ -353,9 +355,9 @@ export const MODULES: Record<string, Module> = {
   'src/replicator/target': {
     pure: false,
     may: [
-      '#admin-client',
       '#backup',
       '#base',
+      '#clients/admin',
       '#protocol/backup',
       '#protocol/replicator',
       '#service/companion',

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
-import type { NodeClient } from '#admin-client/client.ts';
+import type { NodeClient } from '#clients/admin/client.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { clusterForTests } from './cluster.ts';
 

@@ -1,7 +1,7 @@
 /** Tests the change feed on real processes. */
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import { FeedReader } from '#admin-client/feed-reader.ts';
+import { FeedReader } from '#clients/admin/feed-reader.ts';
 import { FrameCursor } from '#storage/feed/frames.ts';
 import { KIND_SETTINGS } from '#storage/feed/payload.ts';
 import { ORIGIN } from '#storage/feed/position.ts';

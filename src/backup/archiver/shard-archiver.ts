@@ -3,7 +3,7 @@
  * no more. After any failure it discards both and reads again from the stored tail: the members' logs are the buffer.
  */
 import type { Logger } from 'pino';
-import { FeedReader } from '#admin-client/feed-reader.ts';
+import { FeedReader } from '#clients/admin/feed-reader.ts';
 import { RangeBuilder } from '#backup/archive/range-builder.ts';
 import type { ShardArchiveStatus } from '#protocol/backup/archiver.ts';
 import {

@@ -5,7 +5,7 @@
  * shards at a time.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import { NodeClientError } from '#admin-client/errors.ts';
+import { NodeClientError } from '#clients/admin/errors.ts';
 import {
   type ArchiveBinding,
   type Manifest,

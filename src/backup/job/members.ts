@@ -1,7 +1,7 @@
 /** Creates admin API clients for members, using the backup job's certificate. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { NodeClient } from '#admin-client/client.ts';
+import { NodeClient } from '#clients/admin/client.ts';
 import type { ClusterAccess, ShardAccess } from '#protocol/backup/task.ts';
 
 /** Returns a client for each member of the shard, in the same order. */

@@ -3,9 +3,9 @@
  * fail or restart in the meantime. The download uses the primary only if no other member has the file.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeClient } from '#admin-client/client.ts';
-import { isUnreachable, NodeClientError } from '#admin-client/errors.ts';
-import type { MemberStatus } from '#admin-client/wire.ts';
+import type { NodeClient } from '#clients/admin/client.ts';
+import { isUnreachable, NodeClientError } from '#clients/admin/errors.ts';
+import type { MemberStatus } from '#clients/admin/wire.ts';
 import type { SlotRange } from '#protocol/backup/manifest.ts';
 import type { ShardAccess } from '#protocol/backup/task.ts';
 import { ByteReader } from '#base/bytes.ts';

@@ -1,7 +1,7 @@
 /** Uploads the same initial snapshot in chunks to all first voters of a new shard, and has each of them verify it. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeClient } from '#admin-client/client.ts';
-import { isUnreachable, NodeClientError } from '#admin-client/errors.ts';
+import type { NodeClient } from '#clients/admin/client.ts';
+import { isUnreachable, NodeClientError } from '#clients/admin/errors.ts';
 import type { ShardAccess } from '#protocol/backup/task.ts';
 import { BackupJobError } from './errors.ts';
 

@@ -1,9 +1,9 @@
 /** Compares and re-creates search indexes and their aliases. Indexes that only the target has are ignored. */
 import { quote } from '#base/printable.ts';
-import type { Client, Sides } from '#copy/client/client.ts';
-import { type Command, pairsOf, type Value } from '#copy/client/connection.ts';
+import type { Client, Sides } from '#clients/redis/client.ts';
+import { type Command, pairsOf, type Value } from '#clients/redis/connection.ts';
 import { type Difference } from '#copy/difference.ts';
-import { ifSupported, orNull, ReplyError } from '#copy/errors.ts';
+import { ifSupported, orNull, ReplyError } from '#clients/redis/errors.ts';
 import type { Confirm } from '#copy/guard.ts';
 import {
   createArguments,
@@ -11,7 +11,7 @@ import {
   definitionDifference,
   definitionOf,
   indexNameOf,
-} from './definition.ts';
+} from '#clients/redis/index-definition.ts';
 
 interface Index {
   readonly definition: Definition;

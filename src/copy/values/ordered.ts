@@ -1,8 +1,7 @@
 /** Strings, lists and sorted sets, which every server returns in the same order. */
-import { quote } from '#base/printable.ts';
-import type { KeyAccess } from '#copy/client/client.ts';
-import { pairsOf } from '#copy/client/connection.ts';
-import { contrast } from '#copy/difference.ts';
+import { contrast, quote } from '#base/printable.ts';
+import type { KeyAccess } from '#clients/redis/client.ts';
+import { pairsOf } from '#clients/redis/connection.ts';
 import {
   addElements,
   describeMismatch,

@@ -2,10 +2,10 @@
  * Finds the small keys that are equal on both sides, with three pipelines for a whole batch. It reports no difference:
  * any other reply, including an error or a redirection, leaves the key to the comparison of single keys.
  */
-import type { Client, Key, Sides } from '#copy/client/client.ts';
-import type { Command, Value } from '#copy/client/connection.ts';
-import { Refusal } from '#copy/client/reply-parser.ts';
-import { isUnsupported } from '#copy/errors.ts';
+import type { Client, Key, Sides } from '#clients/redis/client.ts';
+import type { Command, Value } from '#clients/redis/connection.ts';
+import { Refusal } from '#clients/redis/reply-parser.ts';
+import { isUnsupported } from '#clients/redis/errors.ts';
 import { canExpireFields, hasExpiringFields } from './hidden-expiry.ts';
 import { TYPES } from './key.ts';
 import { fieldsOf, HASH } from './unordered.ts';

@@ -1,8 +1,7 @@
 /** Streams, with their groups, consumers and pending entries. */
-import { quote } from '#base/printable.ts';
-import type { KeyAccess } from '#copy/client/client.ts';
-import { recordOf, type Value } from '#copy/client/connection.ts';
-import { contrast } from '#copy/difference.ts';
+import { contrast, quote } from '#base/printable.ts';
+import type { KeyAccess } from '#clients/redis/client.ts';
+import { recordOf, type Value } from '#clients/redis/connection.ts';
 import {
   describeMismatch,
   firstMismatch,

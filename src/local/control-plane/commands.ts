@@ -1,5 +1,5 @@
 /** Runs the operations that annotations request on a local cluster. Each token runs once. */
-import { NodeClientError } from '#admin-client/errors.ts';
+import { NodeClientError } from '#clients/admin/errors.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { COMMANDS } from '#api/names.ts';

@@ -6,8 +6,8 @@
  * - A start discards the request file, so a request that has not begun never runs in a later process.
  */
 import { existsSync, rmSync } from 'node:fs';
-import type { NodeClient } from '#admin-client/client.ts';
-import { NodeClientError } from '#admin-client/errors.ts';
+import type { NodeClient } from '#clients/admin/client.ts';
+import { NodeClientError } from '#clients/admin/errors.ts';
 import { type CLUSTER_CONDITIONS, mergeConditions } from '#api/conditions/conditions.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
 import type { Archiving } from '#local/backups/archiving.ts';

@@ -1,8 +1,8 @@
 /** Finds the current primaries of a source. Any known cluster node or Sentinel can replace the configured one. */
 import { SLOT_COUNT } from '#base/slot.ts';
-import { type Connection, recordOf } from '#copy/client/connection.ts';
-import { hostOf } from '#copy/client/endpoint.ts';
-import { orNull } from '#copy/errors.ts';
+import { type Connection, recordOf } from '#clients/redis/connection.ts';
+import { hostOf } from '#clients/redis/endpoint.ts';
+import { orNull } from '#clients/redis/errors.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import { withConnection } from './endpoint.ts';
 import { Info } from './info.ts';

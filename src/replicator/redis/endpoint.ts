@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
 import { checkServerIdentity, connect as connectTls, type ConnectionOptions } from 'node:tls';
-import type { Connection } from '#copy/client/connection.ts';
-import { type Endpoint, hostOf, logIn } from '#copy/client/endpoint.ts';
+import type { Connection } from '#clients/redis/connection.ts';
+import { type Endpoint, hostOf, logIn } from '#clients/redis/endpoint.ts';
 import type { LoginFiles, RedisSourceConfig } from '#protocol/replicator/config.ts';
 import { readOptional } from '#replicator/spool/files.ts';
 

@@ -1,6 +1,6 @@
 /** Implements the replica's side of Redis' replication protocol on one connection. */
 import type { Duplex } from 'node:stream';
-import type { Endpoint } from '#copy/client/endpoint.ts';
+import type { Endpoint } from '#clients/redis/endpoint.ts';
 
 const MAX_LINE_BYTES = 4096;
 const EOF_PREFIX = '$EOF:';

@@ -1,6 +1,6 @@
 /** Collects the state of a source for the preflight check, without changing it or starting a snapshot. */
-import type { Connection } from '#copy/client/connection.ts';
-import { hasCode, orNull, ReplyError } from '#copy/errors.ts';
+import type { Connection } from '#clients/redis/connection.ts';
+import { hasCode, orNull, ReplyError } from '#clients/redis/errors.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Finding } from '#protocol/replicator/status.ts';
 import { readDefinitions } from './definitions/read.ts';

@@ -3,7 +3,7 @@
  * replication ID always names a history that includes every byte of the command log.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Connection } from '#copy/client/connection.ts';
+import type { Connection } from '#clients/redis/connection.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Spool } from '#replicator/spool/spool.ts';
 import { SpoolLog } from '#replicator/spool/spool-log.ts';

@@ -1,7 +1,7 @@
 /** Sends requests to the primary of one target shard, and repeats them through failovers and a full memory or disk. */
 import type { Logger } from 'pino';
-import type { NodeClient } from '#admin-client/client.ts';
-import { NodeClientError } from '#admin-client/errors.ts';
+import type { NodeClient } from '#clients/admin/client.ts';
+import { NodeClientError } from '#clients/admin/errors.ts';
 import type { ClusterAccess } from '#protocol/backup/task.ts';
 import { LastError } from '#service/companion/last-error.ts';
 import { pause } from '#service/companion/wait.ts';

@@ -2,7 +2,7 @@
  * Writes one source stream to all target shards, exactly once. Each shard has one unit in flight and one being filled,
  * so memory does not grow with the lag. Adding a change allocates nothing. A writer that has failed stays failed.
  */
-import { NodeClientError } from '#admin-client/errors.ts';
+import { NodeClientError } from '#clients/admin/errors.ts';
 import type { StreamPosition } from '#storage/following/state.ts';
 import { firstCommandsOf, UnitWriter } from '#storage/following/unit.ts';
 import type { ShardLink } from './shard-link.ts';

@@ -4,9 +4,9 @@ import { printable } from '#base/printable.ts';
 import { loginOf } from '#cli/commands/connect.ts';
 import { KUBE_OPTIONS, withKube } from '#cli/kube.ts';
 import { CommandError, EXIT, type Flags, type ParsedFlags, UsageError } from '#cli/subcommand.ts';
-import { type Access, type Endpoint, urlEndpoint } from '#copy/client/endpoint.ts';
-import { memberEndpoint } from '#copy/client/member-endpoint.ts';
-import { CopyError, RefusedError } from '#copy/errors.ts';
+import { type Access, type Endpoint, urlEndpoint } from '#clients/redis/endpoint.ts';
+import { memberEndpoint } from '#copy/member-endpoint.ts';
+import { CopyError, RefusedError } from '#clients/redis/errors.ts';
 import { DEFAULT_PARALLEL, PAGE_KEYS } from '#copy/scan.ts';
 import { findCluster } from '#management/kube.ts';
 

@@ -6,8 +6,8 @@
  * failed request to a member is left to the next reconcile. Any other failure, such as a lost connection to the API
  * server, skips the later phases, and the next reconcile plans again.
  */
-import { isPermanentRefusal, NodeClientError } from '#admin-client/errors.ts';
-import { surveySlots } from '#admin-client/slot-survey.ts';
+import { isPermanentRefusal, NodeClientError } from '#clients/admin/errors.ts';
+import { surveySlots } from '#clients/admin/slot-survey.ts';
 import { ANNOTATIONS, LABELS, peerTlsSecretName, restoreJobName } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
 import type { OwnershipTest } from '#kube/apply.ts';

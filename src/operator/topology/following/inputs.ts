@@ -1,5 +1,5 @@
 /** Defines the inputs of the state machine of a following cluster, and the queries that its parts share. */
-import type { FollowingState } from '#admin-client/wire.ts';
+import type { FollowingState } from '#clients/admin/wire.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';

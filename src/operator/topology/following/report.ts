@@ -1,5 +1,5 @@
 /** Adds the findings, progress and positions to `status.follow`, within the limits of its schema. */
-import type { FollowingState } from '#admin-client/wire.ts';
+import type { FollowingState } from '#clients/admin/wire.ts';
 import { describeSource } from '#api/follow/spec.ts';
 import { FOLLOW_LIMITS } from '#api/follow/status.ts';
 import type { FollowStatus } from '#api/follow/status.ts';

@@ -1,5 +1,5 @@
 /** Prepares and records the archiver's check that the other cluster of a switchover is not writable too. */
-import type { FollowingState } from '#admin-client/wire.ts';
+import type { FollowingState } from '#clients/admin/wire.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import { switchoverToken } from '#protocol/backup/names.ts';

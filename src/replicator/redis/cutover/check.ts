@@ -1,6 +1,6 @@
 /** Checks that clients have stopped writing to the source, and that the target has committed all their writes. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { ReplyError } from '#copy/errors.ts';
+import { ReplyError } from '#clients/redis/errors.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { CutoverResult, Problem } from '#protocol/replicator/status.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';

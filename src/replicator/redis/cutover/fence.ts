@@ -4,8 +4,8 @@
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { type Connection, recordOf } from '#copy/client/connection.ts';
-import { ReplyError } from '#copy/errors.ts';
+import { type Connection, recordOf } from '#clients/redis/connection.ts';
+import { ReplyError } from '#clients/redis/errors.ts';
 import { FENCE_TOKEN_PREFIX, type RedisSourceConfig } from '#protocol/replicator/config.ts';
 import { Spool } from '#replicator/spool/spool.ts';
 import type { SourceFence } from '#replicator/target/source.ts';

@@ -1,7 +1,7 @@
 /** Detects CLIENT PAUSE. A paused primary looks idle, but acknowledges the held writes when the pause ends. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { slotOfKey } from '#base/slot.ts';
-import { orNull } from '#copy/errors.ts';
+import { orNull } from '#clients/redis/errors.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Slots } from '#replicator/redis/discovery.ts';
 import { withConnection } from '#replicator/redis/endpoint.ts';

@@ -1,8 +1,8 @@
 /** Reads the search indexes of a source, and selects those that Holdfast can create. */
 import { createHash } from 'node:crypto';
-import type { Connection, Value } from '#copy/client/connection.ts';
-import { orNull } from '#copy/errors.ts';
-import { createArguments, definitionOf, indexNameOf } from '#copy/indexes/definition.ts';
+import type { Connection, Value } from '#clients/redis/connection.ts';
+import { orNull } from '#clients/redis/errors.ts';
+import { createArguments, definitionOf, indexNameOf } from '#clients/redis/index-definition.ts';
 import { Catalog, EMPTY_CATALOG, type StoredIndex } from '#engine/search/catalog/catalog.ts';
 import { applyChange, type CatalogChange } from '#engine/search/catalog/changes.ts';
 import { SearchError } from '#engine/search/errors.ts';

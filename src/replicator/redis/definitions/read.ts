@@ -1,6 +1,6 @@
 /** Reads the state of a source that belongs to no slot: its function libraries and search indexes. */
 import { printable } from '#base/printable.ts';
-import { hasCode } from '#copy/errors.ts';
+import { hasCode } from '#clients/redis/errors.ts';
 import type { StoredIndex } from '#engine/search/catalog/catalog.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Finding } from '#protocol/replicator/status.ts';

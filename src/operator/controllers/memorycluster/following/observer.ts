@@ -1,5 +1,5 @@
 /** Observes the replicator and the shard states of each following cluster. Other clusters cause no requests. */
-import { NodeClientError } from '#admin-client/errors.ts';
+import { NodeClientError } from '#clients/admin/errors.ts';
 import { companionName, METRICS_PORT } from '#api/names.ts';
 import { errorMessage } from '#kube/errors.ts';
 import { keyOf, splitKey, stringAt } from '#kube/object.ts';

@@ -2,7 +2,7 @@
  * Keeps connections to the members' admin API open between reconciles. For each connection, it remembers which list of
  * peer addresses was last sent, so that an unchanged list is not sent again. Makes no decisions.
  */
-import { NodeClient } from '#admin-client/client.ts';
+import { NodeClient } from '#clients/admin/client.ts';
 import { ADMIN_PORT } from '#api/names.ts';
 import { errorCode, errorMessage } from '#kube/errors.ts';
 import type { ObservedMember, ObservedPod } from '#operator/controllers/memorycluster/observed.ts';

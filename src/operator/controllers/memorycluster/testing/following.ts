@@ -1,5 +1,5 @@
 /** Simulates a following cluster of two shards across reconciles, for tests. */
-import type { FollowingState } from '#admin-client/wire.ts';
+import type { FollowingState } from '#clients/admin/wire.ts';
 import type { SplitCheck } from '#protocol/backup/archiver.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Value } from '#copy/client/connection.ts';
-import { createArguments, definitionDifference, definitionOf } from './definition.ts';
+import type { Value } from '#clients/redis/connection.ts';
+import { createArguments, definitionDifference, definitionOf } from './index-definition.ts';
 
 const words = (text: string): string[] => text.split(' ');
 const HASHES = ['index_definition', ['key_type', 'HASH', 'prefixes', ['doc:']], 'attributes'];

@@ -1,7 +1,7 @@
 /** A connection that pipelines concurrent calls. All strings are Latin-1, with one character for each byte. */
 import type { Duplex } from 'node:stream';
 import { fromLatin1 } from '#base/bytes.ts';
-import { ReplyError, TransientError } from '#copy/errors.ts';
+import { ReplyError, TransientError } from '#clients/redis/errors.ts';
 import { escapeBytes } from '#protocol/resp/escapes.ts';
 import { Refusal, ReplyParser, type Value } from './reply-parser.ts';
 

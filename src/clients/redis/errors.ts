@@ -1,4 +1,6 @@
-/** The expected failures of a copy or a comparison. No message contains a password. */
+/**
+ * The expected failures of this client, and of the copies and comparisons that use it. No message contains a password.
+ */
 
 export class CopyError extends Error {}
 

@@ -12,7 +12,7 @@ import {
   RefusedError,
   ReplyError,
   TransientError,
-} from '#copy/errors.ts';
+} from '#clients/redis/errors.ts';
 import type { Command, Connection, Value } from './connection.ts';
 import { type Endpoint, logIn } from './endpoint.ts';
 import { continues, historyOf, lostPrimary } from './history.ts';

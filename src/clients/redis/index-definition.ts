@@ -1,7 +1,6 @@
 /** Derives FT.CREATE from the FT.INFO reply of RediSearch, Holdfast, Valkey or MemoryDB, and compares indexes. Pure. */
-import { quote } from '#base/printable.ts';
-import type { Value } from '#copy/client/connection.ts';
-import { contrast } from '#copy/difference.ts';
+import { contrast, quote } from '#base/printable.ts';
+import type { Value } from '#clients/redis/connection.ts';
 
 interface Field {
   readonly identifier: string;

@@ -4,7 +4,7 @@ import { connect, isIP } from 'node:net';
 import { unescape as unescapeUrl } from 'node:querystring';
 import type { Duplex } from 'node:stream';
 import { checkServerIdentity, connect as connectTls, type ConnectionOptions } from 'node:tls';
-import { RefusedError, TransientError } from '#copy/errors.ts';
+import { RefusedError, TransientError } from '#clients/redis/errors.ts';
 import { Connection } from './connection.ts';
 
 const CONNECT_TIMEOUT_MS = 10_000;
