@@ -54,7 +54,7 @@ const PROGRAMS = [
  * Files that must run before a package is loaded. They need their own chunk, because code in a chunk runs after the
  * chunk's imports.
  */
-const BEFORE_PACKAGES = ['operator/pki/reflection'];
+const BEFORE_PACKAGES = ['control/pki/reflection'];
 
 /** Only tests may build without the WebAssembly programs. A package or an image must contain them. */
 type WasmNeed = 'required' | 'optional';

@@ -2,7 +2,7 @@
 import type { BackupLocation } from '#api/backups.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ObjectStore } from '#kube/store.ts';
-import type { NodeTypes } from '#operator/resources/memory.ts';
+import type { NodeTypes } from '#control/resources/memory.ts';
 import type { AccessKey, Caller } from './auth/identity.ts';
 
 /** The chart values that give AWS identifiers a meaning. */

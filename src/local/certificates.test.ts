@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { inspect } from '#operator/pki/inspect.ts';
+import { inspect } from '#control/pki/inspect.ts';
 import { type CertificateRequest, ensureCertificates } from './certificates.ts';
 import { clusterFiles, readText } from './files.ts';
 

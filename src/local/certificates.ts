@@ -13,8 +13,8 @@ import {
   memberUri,
   operatorUri,
   replicatorUri,
-} from '#operator/pki/certificate.ts';
-import { needsRenewal, renewalReason } from '#operator/pki/inspect.ts';
+} from '#control/pki/certificate.ts';
+import { needsRenewal, renewalReason } from '#control/pki/inspect.ts';
 import { type ClusterFiles, readText, writeFile } from './files.ts';
 import { LOOPBACK } from './ports.ts';
 

@@ -16,10 +16,10 @@ import type {
 } from '#clients/admin/wire.ts';
 import type { ClusterAccess, ShardAccess } from '#protocol/backup/task.ts';
 import type { Options } from '#protocol/config/options.ts';
-import { type Member, shardNames } from '#operator/topology/members.ts';
-import { type Primary, primaryOf, type ShardView } from '#operator/topology/shard.ts';
-import { decideClusterMode } from '#operator/topology/shard-count.ts';
-import { equalSlotRanges } from '#operator/topology/slots.ts';
+import { type Member, shardNames } from '#control/topology/members.ts';
+import { type Primary, primaryOf, type ShardView } from '#control/topology/shard.ts';
+import { decideClusterMode } from '#control/topology/shard-count.ts';
+import { equalSlotRanges } from '#control/topology/slots.ts';
 import { type ClusterCertificates, ensureCertificates } from './certificates.ts';
 import type { ClusterDefinition } from './definition.ts';
 import { type ClusterFiles, clusterFiles, writeFile } from './files.ts';

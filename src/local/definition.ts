@@ -20,15 +20,11 @@ import {
   inactiveParameters,
   PARAMETER_KEYS,
 } from '#protocol/config/parameters.ts';
-import { pairProblem } from '#operator/pki/inspect.ts';
-import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
-import { dataResources, logResources } from '#operator/resources/memory.ts';
-import { passwordWarning, passwordProblem } from '#operator/resources/password.ts';
-import {
-  type ObservedAcl,
-  type AdmittedUser,
-  decideSettings,
-} from '#operator/topology/settings.ts';
+import { pairProblem } from '#control/pki/inspect.ts';
+import { ENCRYPTION_KEY, encryptionKeyProblem } from '#control/resources/encryption-key.ts';
+import { dataResources, logResources } from '#control/resources/memory.ts';
+import { passwordWarning, passwordProblem } from '#control/resources/password.ts';
+import { type ObservedAcl, type AdmittedUser, decideSettings } from '#control/topology/settings.ts';
 import type { GivenCertificate } from './certificates.ts';
 import { type ResolvedSource, resolveSource } from './following/source.ts';
 import { ManifestError, type Manifests } from './manifest/manifest.ts';

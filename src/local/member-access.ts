@@ -2,8 +2,8 @@
  * Reads the member addresses that a backup job needs from a local cluster's files, so that it works from any process.
  */
 import type { BackupTask, CheckTask, ShardAccess } from '#protocol/backup/task.ts';
-import { parseMemberName, shardNames } from '#operator/topology/members.ts';
-import { equalSlotRanges } from '#operator/topology/slots.ts';
+import { parseMemberName, shardNames } from '#control/topology/members.ts';
+import { equalSlotRanges } from '#control/topology/slots.ts';
 import { type ClusterFiles, readJson } from './files.ts';
 import { LOOPBACK } from './ports.ts';
 import { readRecords } from './records.ts';

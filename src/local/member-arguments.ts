@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { invariant } from '#base/invariant.ts';
 import type { Options } from '#protocol/config/options.ts';
-import { nodeOptions } from '#operator/resources/member.ts';
+import { nodeOptions } from '#control/resources/member.ts';
 import {
   dataResources,
   logOldSpaceMib,
@@ -15,9 +15,9 @@ import {
   smallestStorageBytes,
   PORTABLE_MALLOC,
   v8Options,
-} from '#operator/resources/memory.ts';
-import { nodeArguments } from '#operator/resources/node-arguments.ts';
-import type { Member } from '#operator/topology/members.ts';
+} from '#control/resources/memory.ts';
+import { nodeArguments } from '#control/resources/node-arguments.ts';
+import type { Member } from '#control/topology/members.ts';
 import type { ClusterDefinition } from './definition.ts';
 import type { ClusterFiles } from './files.ts';
 import { LOOPBACK, type MemberPorts } from './ports.ts';

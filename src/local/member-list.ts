@@ -1,16 +1,11 @@
 /** Lists the shards and members of a local cluster: those that its manifest requests, and those that exist. */
 import type { MemberStatus } from '#clients/admin/wire.ts';
-import {
-  type Member,
-  memberCounts,
-  shardMembers,
-  withLeaving,
-} from '#operator/topology/members.ts';
+import { type Member, memberCounts, shardMembers, withLeaving } from '#control/topology/members.ts';
 import {
   decideShards,
   type ObservedShape,
   type ShardsDecision,
-} from '#operator/topology/shard-count.ts';
+} from '#control/topology/shard-count.ts';
 import type { ClusterDefinition } from './definition.ts';
 import type { ClusterFiles } from './files.ts';
 import { existingMembers, readShardRecords } from './records.ts';

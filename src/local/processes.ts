@@ -6,7 +6,7 @@ import { existsSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { NodeClient } from '#clients/admin/client.ts';
 import { OPTIONS, type Options } from '#protocol/config/options.ts';
-import { type Member, parseMemberName } from '#operator/topology/members.ts';
+import { type Member, parseMemberName } from '#control/topology/members.ts';
 import type { ClusterCertificates } from './certificates.ts';
 import type { ClusterDefinition } from './definition.ts';
 import { type ClusterFiles, removeIfEmpty } from './files.ts';

@@ -1,5 +1,5 @@
 /**
- * Reconciles a local cluster as the operator would: polls all members, lets `#operator/topology` decide what each shard
+ * Reconciles a local cluster as the operator would: polls all members, lets `#control/topology` decide what each shard
  * needs, and performs the next step. The caller starts and stops the members' processes.
  */
 import { join } from 'node:path';
@@ -9,14 +9,14 @@ import type { PeerHint, Settings, TokenTrust } from '#clients/admin/wire.ts';
 import { unreachable } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { effectiveParameters } from '#protocol/config/parameters.ts';
-import { withLogRetention } from '#operator/topology/archiving.ts';
-import { countSlots } from '#operator/topology/balance.ts';
-import { isSeeding } from '#operator/topology/following/seeding.ts';
-import { commonInitialSnapshot, type FormationStep } from '#operator/topology/formation.ts';
-import { viewShards } from '#operator/topology/initial-slots.ts';
-import type { Member } from '#operator/topology/members.ts';
-import { ownersOf } from '#operator/topology/resharding.ts';
-import { hasTokenUser, lacksSettings, settingsFor } from '#operator/topology/settings.ts';
+import { withLogRetention } from '#control/topology/archiving.ts';
+import { countSlots } from '#control/topology/balance.ts';
+import { isSeeding } from '#control/topology/following/seeding.ts';
+import { commonInitialSnapshot, type FormationStep } from '#control/topology/formation.ts';
+import { viewShards } from '#control/topology/initial-slots.ts';
+import type { Member } from '#control/topology/members.ts';
+import { ownersOf } from '#control/topology/resharding.ts';
+import { hasTokenUser, lacksSettings, settingsFor } from '#control/topology/settings.ts';
 import {
   departedMembers,
   isReshaping,
@@ -24,9 +24,9 @@ import {
   type SeenMember,
   type ShardView,
   viewShard,
-} from '#operator/topology/shard.ts';
-import type { PlannedShard } from '#operator/topology/shards.ts';
-import { ALL_SLOTS, type SlotRange } from '#operator/topology/slots.ts';
+} from '#control/topology/shard.ts';
+import type { PlannedShard } from '#control/topology/shards.ts';
+import { ALL_SLOTS, type SlotRange } from '#control/topology/slots.ts';
 import type { Archiving } from './backups/archiving.ts';
 import type { ClusterDefinition } from './definition.ts';
 import { type ClusterFiles, createFile } from './files.ts';

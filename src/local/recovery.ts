@@ -8,8 +8,8 @@ import type { NodeClient } from '#clients/admin/client.ts';
 import { isPermanentRefusal, NodeClientError } from '#clients/admin/errors.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import { shellWord } from '#base/shell-word.ts';
-import { describeRemainder, planRecovery, remainderOf } from '#operator/topology/recovery.ts';
-import type { ShardView } from '#operator/topology/shard.ts';
+import { describeRemainder, planRecovery, remainderOf } from '#control/topology/recovery.ts';
+import type { ShardView } from '#control/topology/shard.ts';
 import { type ClusterFiles, clusterFiles, readText, writeFile } from './files.ts';
 import { hasDisk } from './processes.ts';
 

@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { clusterMembers } from '#operator/topology/members.ts';
+import { clusterMembers } from '#control/topology/members.ts';
 import { clusterFiles, createFile, readJson, writeFile } from './files.ts';
 import { choosePorts, LOOPBACK, portsOf } from './ports.ts';
 import { loadState, saveState } from './state.ts';

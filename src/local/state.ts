@@ -7,8 +7,8 @@ import { existsSync, readdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Settings } from '#clients/admin/wire.ts';
 import type { BackupTask } from '#protocol/backup/task.ts';
-import type { Member } from '#operator/topology/members.ts';
-import type { SlotAssignment } from '#operator/topology/slot-assignment.ts';
+import type { Member } from '#control/topology/members.ts';
+import type { SlotAssignment } from '#control/topology/slot-assignment.ts';
 import { type ClusterFiles, clusterFiles, DamagedFileError, readJson, writeFile } from './files.ts';
 import {
   addPorts,

@@ -16,7 +16,7 @@ import { describeErrors } from '#api/schema/parse.ts';
 import { errorMessage } from '#kube/errors.ts';
 import { isRecord } from '#kube/object.ts';
 import { HoldfastOperator } from '#operator/controllers/holdfast-operator.ts';
-import type { NodeTypes } from '#operator/resources/memory.ts';
+import type { NodeTypes } from '#control/resources/memory.ts';
 import { Metrics } from '#operator/runtime/metrics.ts';
 
 /** The liveness probe fails if the API server has not responded for this long. */

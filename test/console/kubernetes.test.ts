@@ -11,7 +11,7 @@ import { type Call, clientOf } from '#console/server/testing/client.ts';
 import { KubeClient } from '#kube/client.ts';
 import { type KubeObject, stringAt } from '#kube/object.ts';
 import { KubernetesPlatform } from '#management/kubernetes/platform.ts';
-import { createCa, issue, type KeyPair } from '#operator/pki/certificate.ts';
+import { createCa, issue, type KeyPair } from '#control/pki/certificate.ts';
 
 const SHOP = { namespace: 'app', name: 'shop' };
 const MEMBER = 'shop-0001-001';

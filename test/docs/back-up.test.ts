@@ -6,8 +6,8 @@ import {
   plannedChanges,
   serving,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { backupJobObjects, senderReference } from '#operator/resources/backup-job.ts';
-import { accessTo } from '#operator/resources/backup-location.ts';
+import { backupJobObjects, senderReference } from '#control/resources/backup-job.ts';
+import { accessTo } from '#control/resources/backup-location.ts';
 import { blockOf } from './excerpts.ts';
 
 function clusterWith(block: string): ReturnType<typeof serving> {

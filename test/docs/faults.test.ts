@@ -47,10 +47,12 @@ test('every quoted text comes from Holdfast or from Kubernetes', () => {
     'api',
     'backup',
     'cli',
+    'control',
     'kube',
     'local',
     'management',
     'operator',
+    'protocol/backup',
     'protocol/resp',
   ]
     .map((name) => `src/${name}`)

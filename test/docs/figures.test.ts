@@ -4,7 +4,7 @@ import { parse } from 'yaml';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { isAccessError, parseAccessString } from '#protocol/acl/access-string.ts';
 import { REDIS_CATALOG } from '#protocol/acl/redis-commands.ts';
-import { planMemory } from '#operator/resources/memory.ts';
+import { planMemory } from '#control/resources/memory.ts';
 import { blockOf } from './excerpts.ts';
 import { PAGES } from './pages.ts';
 

@@ -4,7 +4,7 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { createCa } from '#operator/pki/certificate.ts';
+import { createCa } from '#control/pki/certificate.ts';
 import { EXPECTED_SKIPS } from '../tiers/failures.ts';
 import { change } from './change.ts';
 import { ClientPod } from './client-pod.ts';

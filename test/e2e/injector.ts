@@ -3,7 +3,7 @@
  * sidecar is the first container and never exits by itself. A pod with the label `sidecar: native` gets a native
  * sidecar.
  */
-import { createCa, issue } from '#operator/pki/certificate.ts';
+import { createCa, issue } from '#control/pki/certificate.ts';
 import { ClientPod } from './client-pod.ts';
 import type { Namespace } from './cluster.ts';
 import { holdfastImage } from './images.ts';

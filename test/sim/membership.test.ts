@@ -9,7 +9,7 @@ import {
   type MembershipStep,
   nextMembershipStep,
   type ShardMember,
-} from '#operator/topology/membership.ts';
+} from '#control/topology/membership.ts';
 import { ask } from './clients/ask.ts';
 import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';

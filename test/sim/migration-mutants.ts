@@ -133,7 +133,7 @@ export const MIGRATION_MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     "a shard's name is used again",
-    'src/operator/topology/shards.ts',
+    'src/control/topology/shards.ts',
     '[...records.formed, ...records.retired].map',
     'records.formed.map',
   ),

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { generationOf } from '#base/generation.ts';
 import type { Member } from '#node/shard/member.ts';
 import type { RecoveryRequest } from '#node/shard/replication/generations.ts';
-import { slotsLeftFor } from '#operator/topology/resharding.ts';
+import { slotsLeftFor } from '#control/topology/resharding.ts';
 import { ask, pass } from './clients/ask.ts';
 import { ClusterClient } from './migration/movers.ts';
 import { SimCluster } from './parts/cluster.ts';

@@ -4,7 +4,7 @@ import {
   nextMembershipStep,
   type ShardMember,
   memberTransitions,
-} from '#operator/topology/membership.ts';
+} from '#control/topology/membership.ts';
 import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';
 

@@ -25,7 +25,7 @@ function matching(files: readonly string[], pattern: RegExp): string[] {
 }
 
 test('quick tests start only Node and Git, and read no path that only Linux has', () => {
-  expect(QUICK_TESTS).toContain('src/operator/pki/certificate.test.ts');
+  expect(QUICK_TESTS).toContain('src/control/pki/certificate.test.ts');
   expect(matching(QUICK_TESTS, OTHER_PROGRAM)).toEqual([]);
   expect(matching(QUICK_TESTS, LINUX_PATH)).toEqual([]);
 });

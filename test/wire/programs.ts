@@ -4,8 +4,8 @@
  */
 import { slotOfKey } from '#base/slot.ts';
 import type { LocalCluster } from '#local/cluster.ts';
-import { shardName } from '#operator/topology/members.ts';
-import { equalSlotRanges } from '#operator/topology/slots.ts';
+import { shardName } from '#control/topology/members.ts';
+import { equalSlotRanges } from '#control/topology/slots.ts';
 import { APP, clusterForTests } from './cluster.ts';
 
 const SHARDS = 3;

@@ -50,7 +50,7 @@ test('a message is truncated to 1000 characters without splitting a surrogate pa
 test('every type and reason is CamelCase and is set somewhere in the code', () => {
   const root = join(import.meta.dirname, '../..');
   const sources = readdirSync(root, { recursive: true, encoding: 'utf8' })
-    .filter((file) => /^(?:api|kube|local|operator)\b.*\.ts$/.test(file))
+    .filter((file) => /^(?:api|control|kube|local|operator)\b.*\.ts$/.test(file))
     .filter((file) => !/\.test\.ts$|testing|^api.conditions.(?:conditions|page)/.test(file))
     .map((file) => readFileSync(join(root, file), 'utf8'))
     .join('');

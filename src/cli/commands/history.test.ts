@@ -10,13 +10,13 @@ import { type KindName, pathOf } from '#kube/kinds.ts';
 import { fieldAt, type KubeObject, stringAt } from '#kube/object.ts';
 import { readHistoryQuery } from '#cli/recovery-flags.ts';
 import { searchHistory } from '#management/kubernetes/history.ts';
-import { archiverSpec } from '#operator/resources/archiver.ts';
-import { accessTo } from '#operator/resources/backup-location.ts';
+import { archiverSpec } from '#control/resources/archiver.ts';
+import { accessTo } from '#control/resources/backup-location.ts';
 import {
   companionDeployment,
   companionPolicy,
   companionSecret,
-} from '#operator/resources/companion.ts';
+} from '#control/resources/companion.ts';
 
 const JOBS = pathOf('Job', 'app');
 const STORE_EGRESS = { ports: [{ port: 443 }] };

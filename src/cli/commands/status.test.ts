@@ -4,7 +4,7 @@ import { EVENTS, Kubernetes, withCondition } from '#cli/testing/kubernetes.ts';
 import { pathOf } from '#kube/kinds.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import { NOW, serving } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { networkPolicy } from '#operator/resources/policies.ts';
+import { networkPolicy } from '#control/resources/policies.ts';
 import { status } from './status.ts';
 
 let kube: Kubernetes;

@@ -2,13 +2,7 @@ import { createServer, type Server, type ServerOptions } from 'node:https';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { TLSSocket } from 'node:tls';
 import { afterEach, beforeAll, expect, test } from 'vitest';
-import {
-  createCa,
-  issue,
-  type KeyPair,
-  memberUri,
-  operatorUri,
-} from '#operator/pki/certificate.ts';
+import { createCa, issue, type KeyPair, memberUri, operatorUri } from '#control/pki/certificate.ts';
 import { NodeClient } from './client.ts';
 import { isUnreachable } from './errors.ts';
 

@@ -8,7 +8,7 @@ import { page } from '#gateway/protocol/paging.ts';
 import type { Call, Checked } from '#gateway/service.ts';
 import { isFollowing } from '#management/model/following.ts';
 import { commandAnnotation, requestFailover } from '#management/operations.ts';
-import { dataResources } from '#operator/resources/memory.ts';
+import { dataResources } from '#control/resources/memory.ts';
 import { backupLocation, specOfNewCluster, specPatch } from './cluster-spec.ts';
 import {
   clusterState,

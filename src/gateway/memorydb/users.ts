@@ -15,7 +15,7 @@ import type { Call, Checked } from '#gateway/service.ts';
 import { isConflict, isForbidden } from '#kube/errors.ts';
 import { isAccessError, parseAccessString } from '#protocol/acl/access-string.ts';
 import { REDIS_CATALOG } from '#protocol/acl/redis-commands.ts';
-import { passwordProblem } from '#operator/resources/password.ts';
+import { passwordProblem } from '#control/resources/password.ts';
 import { arnOf } from './arn.ts';
 import {
   create,

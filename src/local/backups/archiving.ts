@@ -15,7 +15,7 @@ import {
   archiveCondition,
   type ArchiveHealth,
   archiveHealth,
-} from '#operator/topology/archive-status.ts';
+} from '#control/topology/archive-status.ts';
 import {
   archivePause,
   archiverOptions,
@@ -23,8 +23,8 @@ import {
   hasArchivedPast,
   isChainClosed,
   unarchivedShards,
-} from '#operator/topology/archiving.ts';
-import type { ShardView } from '#operator/topology/shard.ts';
+} from '#control/topology/archiving.ts';
+import type { ShardView } from '#control/topology/shard.ts';
 import { ArchiverProcess } from './archiver-process.ts';
 import { recordLocationOf } from './location.ts';
 

@@ -9,8 +9,8 @@ import { archiveSettings } from '#api/point-in-time.ts';
 import type { Access, StoreLocation } from '#protocol/backup/task.ts';
 import { writeFile } from '#local/files.ts';
 import type { Manifests } from '#local/manifest/manifest.ts';
-import { accessTo, credentialKeys, isSameAccess } from '#operator/resources/backup-location.ts';
-import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
+import { accessTo, credentialKeys, isSameAccess } from '#control/resources/backup-location.ts';
+import { ENCRYPTION_KEY, encryptionKeyProblem } from '#control/resources/encryption-key.ts';
 
 /** A backup location with the content of its Secrets. */
 export interface ResolvedLocation {

@@ -7,7 +7,7 @@ import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { RecoveryTarget } from '#protocol/backup/archive-tasks.ts';
 import type { Manifests } from '#local/manifest/manifest.ts';
 import type { BackupSource } from '#local/member-access.ts';
-import { recoveryTarget } from '#operator/topology/archiving.ts';
+import { recoveryTarget } from '#control/topology/archiving.ts';
 import { type JobResult, runJob } from './backup-job.ts';
 import { archiveLocationOf, type ResolvedLocation, resolveLocation } from './location.ts';
 

@@ -13,8 +13,8 @@ import {
   type UserEvaluation,
 } from '#operator/controllers/user/evaluate.ts';
 import { planUser } from '#operator/controllers/user/plan.ts';
-import { passwordProblem, passwordWarning } from '#operator/resources/password.ts';
-import { keptUserNames, type ObservedAcl } from '#operator/topology/settings.ts';
+import { passwordProblem, passwordWarning } from '#control/resources/password.ts';
+import { keptUserNames, type ObservedAcl } from '#control/topology/settings.ts';
 import { announce, type PlaneContext, readSecrets } from './context.ts';
 import { type FileStore, timestamp } from './file-store.ts';
 

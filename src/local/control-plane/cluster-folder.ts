@@ -14,7 +14,7 @@ import { isFree } from '#local/ports.ts';
 import { removeMember } from '#local/processes.ts';
 import { existingMembers, readRecords } from '#local/records.ts';
 import { readState, saveState, storedPorts } from '#local/state.ts';
-import { parseMemberName } from '#operator/topology/members.ts';
+import { parseMemberName } from '#control/topology/members.ts';
 import { isRestored } from './restore.ts';
 
 const EXIT_WITHIN_MS = 10_000;

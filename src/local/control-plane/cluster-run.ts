@@ -9,7 +9,7 @@ import { type ClusterEvent, LocalCluster, type Observation } from '#local/cluste
 import type { ClusterDefinition } from '#local/definition.ts';
 import { clusterFiles } from '#local/files.ts';
 import { LOOPBACK, PortError } from '#local/ports.ts';
-import { describeRecoveryPoint } from '#operator/topology/archive-status.ts';
+import { describeRecoveryPoint } from '#control/topology/archive-status.ts';
 import { claimFolder, releaseSharedPorts } from './cluster-folder.ts';
 import { announce, type PlaneContext } from './context.ts';
 import { prepareRestore, type RestoreRun } from './restore.ts';

@@ -5,7 +5,7 @@ import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { COMMANDS } from '#api/names.ts';
 import type { LocalCluster } from '#local/cluster.ts';
 import { type CommandsRun, refusalText } from '#operator/controllers/memorycluster/commands.ts';
-import { contentHash } from '#operator/resources/content-hash.ts';
+import { contentHash } from '#control/resources/content-hash.ts';
 import { timestamp } from './file-store.ts';
 import { restartNext } from './restart.ts';
 

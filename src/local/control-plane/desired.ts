@@ -15,7 +15,7 @@ import { resolveSource } from '#local/following/source.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
 import type { ClusterState } from '#local/state.ts';
 import { inactiveParameters } from '#protocol/config/parameters.ts';
-import { decideSettings } from '#operator/topology/settings.ts';
+import { decideSettings } from '#control/topology/settings.ts';
 import { observeAcl } from './access.ts';
 import { admit } from './admission.ts';
 import { readSecrets } from './context.ts';

@@ -12,8 +12,8 @@ import type { ClusterDefinition } from '#local/definition.ts';
 import { newShardsOf } from '#local/member-access.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
 import { requiredEndOf, planStartMs } from '#operator/controllers/backup-job/recovery.ts';
-import { recoveryPointOf } from '#operator/topology/archive-status.ts';
-import { recoveryTarget } from '#operator/topology/archiving.ts';
+import { recoveryPointOf } from '#control/topology/archive-status.ts';
+import { recoveryTarget } from '#control/topology/archiving.ts';
 import { type PlaneContext, runStoreJob } from './context.ts';
 import type { FileStore } from './file-store.ts';
 

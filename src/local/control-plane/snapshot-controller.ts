@@ -27,8 +27,8 @@ import {
   type Step,
 } from '#operator/controllers/snapshot/step.ts';
 import { verify } from '#operator/controllers/snapshot/verify.ts';
-import { recoveryPointOf } from '#operator/topology/archive-status.ts';
-import { recoveryTarget } from '#operator/topology/archiving.ts';
+import { recoveryPointOf } from '#control/topology/archive-status.ts';
+import { recoveryTarget } from '#control/topology/archiving.ts';
 import type { ClusterController } from './cluster-controller.ts';
 import { announce, type PlaneContext, runStoreJob } from './context.ts';
 import { timestamp } from './file-store.ts';

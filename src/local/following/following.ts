@@ -19,18 +19,18 @@ import { readRecords } from '#local/records.ts';
 import type { ClusterState } from '#local/state.ts';
 import type { ProcessEvent } from '#local/supervisor.ts';
 import { lastCommands, refusalText } from '#operator/controllers/memorycluster/commands.ts';
-import { type FollowCondition, needsIntervention } from '#operator/topology/following/condition.ts';
+import { type FollowCondition, needsIntervention } from '#control/topology/following/condition.ts';
 import {
   type FollowInputs,
   followingPause,
   isUnpromoted,
   NOTHING_OBSERVED,
   type ObservedFollowing,
-} from '#operator/topology/following/inputs.ts';
-import { type FollowPlan, planFollowing } from '#operator/topology/following/plan.ts';
-import { cutoverStep } from '#operator/topology/following/requests.ts';
-import { isSeeding, seedDigests, startsByFollowing } from '#operator/topology/following/seeding.ts';
-import type { ShardView } from '#operator/topology/shard.ts';
+} from '#control/topology/following/inputs.ts';
+import { type FollowPlan, planFollowing } from '#control/topology/following/plan.ts';
+import { cutoverStep } from '#control/topology/following/requests.ts';
+import { isSeeding, seedDigests, startsByFollowing } from '#control/topology/following/seeding.ts';
+import type { ShardView } from '#control/topology/shard.ts';
 import { followMessages } from './messages.ts';
 import {
   type FollowRecord,

@@ -7,8 +7,8 @@ import type { FollowStatus } from '#api/follow/status.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { type ClusterFiles, readJson } from '#local/files.ts';
 import type { CommandsRun } from '#operator/controllers/memorycluster/commands.ts';
-import type { FollowCondition } from '#operator/topology/following/condition.ts';
-import type { FollowCommand } from '#operator/topology/following/inputs.ts';
+import type { FollowCondition } from '#control/topology/following/condition.ts';
+import type { FollowCommand } from '#control/topology/following/inputs.ts';
 import type { ClusterReference } from './source.ts';
 
 /** The standby that `demote` named. It overrides `spec.follow` until that field changes. */

@@ -9,8 +9,8 @@ import {
   requestCutover,
   requestReplicatorStatus,
 } from '#operator/controllers/memorycluster/following/requests.ts';
-import type { ObservedFollowing } from '#operator/topology/following/inputs.ts';
-import type { CutoverStep } from '#operator/topology/following/requests.ts';
+import type { ObservedFollowing } from '#control/topology/following/inputs.ts';
+import type { CutoverStep } from '#control/topology/following/requests.ts';
 import type { ReplicatorConfig } from '#protocol/replicator/config.ts';
 import { grantSource, type ResolvedSource } from './source.ts';
 

@@ -20,7 +20,7 @@ import {
   writeFile,
 } from '#local/files.ts';
 import type { Manifests } from '#local/manifest/manifest.ts';
-import { redisConfig, spoolBytes } from '#operator/resources/replicator.ts';
+import { redisConfig, spoolBytes } from '#control/resources/replicator.ts';
 import type { ReplicatorConfig } from '#protocol/replicator/config.ts';
 
 const SECRET_KEYS = [

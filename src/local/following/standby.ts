@@ -1,7 +1,7 @@
 /** Applies the standby that `holdfast demote --to` names, because local mode does not edit manifests. */
 import { isDeepStrictEqual } from 'node:util';
 import type { ClusterDefinition } from '#local/definition.ts';
-import { isUnpromoted } from '#operator/topology/following/inputs.ts';
+import { isUnpromoted } from '#control/topology/following/inputs.ts';
 import type { FollowRecord, FollowRequest, NamedStandby } from './record.ts';
 
 /** Returns null if the manifest decides the source. */

@@ -3,8 +3,8 @@ import type { ShardAccess } from '#protocol/backup/task.ts';
 import { parseSlotRange } from '#base/slot.ts';
 import { LOOPBACK } from '#local/ports.ts';
 import type { ClusterState } from '#local/state.ts';
-import type { ShardView } from '#operator/topology/shard.ts';
-import { equalSlotRanges } from '#operator/topology/slots.ts';
+import type { ShardView } from '#control/topology/shard.ts';
+import { equalSlotRanges } from '#control/topology/slots.ts';
 
 export class TargetShards {
   readonly #memberIds = new Map<string, string>();

@@ -7,7 +7,7 @@ import type { Spec } from '#management/model/objects/spec.ts';
 import { isAccessError, parseAccessString } from '#protocol/acl/access-string.ts';
 import { REDIS_CATALOG } from '#protocol/acl/redis-commands.ts';
 import { checkParameters, isParameter } from '#protocol/config/parameters.ts';
-import { MIN_DATA_MEMORY_BYTES } from '#operator/resources/memory.ts';
+import { MIN_DATA_MEMORY_BYTES } from '#control/resources/memory.ts';
 
 /** @param edited the spec of a new object, or the patch of an update */
 export function engineErrors(edited: Spec): InputError[] {

@@ -5,7 +5,7 @@ import { ManagementError } from '#management/errors.ts';
 import type { InputError } from '#management/model/objects/change.ts';
 import { Redactor } from '#management/model/redact.ts';
 import type { Platform } from '#management/platform.ts';
-import { passwordProblem } from '#operator/resources/password.ts';
+import { passwordProblem } from '#control/resources/password.ts';
 
 export function passwordReference(userName: string): { name: string; key: string } {
   return { name: `${userName}-password`, key: 'password' };

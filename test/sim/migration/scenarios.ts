@@ -5,7 +5,7 @@
 import type { BootstrapRecord } from '#clients/admin/wire.ts';
 import { invariant } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { planShards } from '#operator/topology/shards.ts';
+import { planShards } from '#control/topology/shards.ts';
 import type { SimCluster } from '../parts/cluster.ts';
 import type { SimMember } from '../parts/member.ts';
 import type { SimShard } from '../parts/shard.ts';

@@ -3,7 +3,7 @@
  * a random delay.
  */
 import type { ShardDescriptor } from '#protocol/slots/descriptor.ts';
-import { shardName } from '#operator/topology/members.ts';
+import { shardName } from '#control/topology/members.ts';
 import { describe } from '../naming.ts';
 import { SimNetwork } from './network.ts';
 import { type ClusterPart, type ShardOptions, SimShard } from './shard.ts';

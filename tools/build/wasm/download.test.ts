@@ -6,7 +6,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { createCa, issue } from '#operator/pki/certificate.ts';
+import { createCa, issue } from '#control/pki/certificate.ts';
 import { download, proxyVariables } from './download.ts';
 
 beforeEach(() => {

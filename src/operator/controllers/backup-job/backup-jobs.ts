@@ -16,8 +16,8 @@ import {
   MOUNTED_MS,
   SETTLED_MS,
 } from '#operator/controllers/memorycluster/status/pod-failures.ts';
-import { backupJobObjects } from '#operator/resources/backup-job.ts';
-import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
+import { backupJobObjects } from '#control/resources/backup-job.ts';
+import type { BackupJobRequest } from '#control/resources/backup-job.ts';
 import {
   endOf,
   failureCode,

@@ -9,9 +9,9 @@ import type { MemoryCluster } from '#api/kinds.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import type { RecoveryPoint } from '#api/point-in-time.ts';
 import type { ArchiveSource, RecoveryTarget, ReplayTask } from '#protocol/backup/archive-tasks.ts';
-import { replayMemoryBytes } from '#operator/resources/backup-job.ts';
-import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
-import { accessTo } from '#operator/resources/backup-location.ts';
+import { replayMemoryBytes } from '#control/resources/backup-job.ts';
+import type { BackupJobRequest } from '#control/resources/backup-job.ts';
+import { accessTo } from '#control/resources/backup-location.ts';
 import type { BackupJobState } from './job-state.ts';
 
 type RecoveryJob = Pick<BackupJobRequest, 'task' | 'backups' | 'source'>;

@@ -11,7 +11,7 @@ import {
   effectiveParameters,
   PARAMETER_KEYS,
 } from '#protocol/config/parameters.ts';
-import type { Parameters } from '#operator/topology/settings.ts';
+import type { Parameters } from '#control/topology/settings.ts';
 
 export const PARAMETER_NAMES: ReadonlySet<string> = new Set(PARAMETER_KEYS.map(optionName));
 

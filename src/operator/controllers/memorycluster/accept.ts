@@ -12,23 +12,23 @@ import { parseQuantity } from '#api/schema/quantity.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import { fieldAt, isRecord, itemNamed, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { splitNames } from '#operator/resources/certificate-names.ts';
-import { ENCRYPTION_VOLUME } from '#operator/resources/member.ts';
+import { splitNames } from '#control/resources/certificate-names.ts';
+import { ENCRYPTION_VOLUME } from '#control/resources/member.ts';
 import {
   dataResources,
   logResources,
   planMemory,
   smallestStorageBytes,
-} from '#operator/resources/memory.ts';
-import type { ContainerResources } from '#operator/resources/memory.ts';
-import { whyTooSmall } from '#operator/topology/capacity.ts';
-import type { Member } from '#operator/topology/members.ts';
-import { decideClusterMode } from '#operator/topology/shard-count.ts';
-import type { ShardsDecision } from '#operator/topology/shard-count.ts';
-import type { PlannedShard } from '#operator/topology/shards.ts';
-import { windowFor, windowMinutes } from '#operator/topology/windows.ts';
-import { decideZoneSpread, usableZones } from '#operator/topology/zones.ts';
-import type { ZoneSpread } from '#operator/topology/zones.ts';
+} from '#control/resources/memory.ts';
+import type { ContainerResources } from '#control/resources/memory.ts';
+import { whyTooSmall } from '#control/topology/capacity.ts';
+import type { Member } from '#control/topology/members.ts';
+import { decideClusterMode } from '#control/topology/shard-count.ts';
+import type { ShardsDecision } from '#control/topology/shard-count.ts';
+import type { PlannedShard } from '#control/topology/shards.ts';
+import { windowFor, windowMinutes } from '#control/topology/windows.ts';
+import { decideZoneSpread, usableZones } from '#control/topology/zones.ts';
+import type { ZoneSpread } from '#control/topology/zones.ts';
 import { scheduleError } from './backups/schedule.ts';
 import { type GroupValues, resolveGroups } from './groups/resolve.ts';
 import { setsOf } from './membership/member-list.ts';

@@ -13,13 +13,13 @@ import type {
 } from '#clients/admin/wire.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Repair } from '#operator/controllers/backup-job/job-state.ts';
-import type { ArchiverRequest } from '#operator/resources/archiver.ts';
-import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
-import type { Manifest } from '#operator/resources/manifest.ts';
+import type { ArchiverRequest } from '#control/resources/archiver.ts';
+import type { BackupJobRequest } from '#control/resources/backup-job.ts';
+import type { Manifest } from '#control/resources/manifest.ts';
 import type { PlaceholderInputs, PodResources } from './scheduling/placeholder-pod.ts';
-import type { ReplicatorRequest } from '#operator/resources/replicator.ts';
-import type { Owner } from '#operator/topology/balance.ts';
-import type { Promotion } from '#operator/topology/following/plan.ts';
+import type { ReplicatorRequest } from '#control/resources/replicator.ts';
+import type { Owner } from '#control/topology/balance.ts';
+import type { Promotion } from '#control/topology/following/plan.ts';
 import type { CaName, SignerStep } from './observed.ts';
 
 /** One write to a CA's Secret; see security/ca-rotation.ts. */

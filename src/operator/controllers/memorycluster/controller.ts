@@ -8,7 +8,7 @@ import type { KubeObject } from '#kube/object.ts';
 import { Warnings } from '#kube/warnings.ts';
 import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
-import { wantedShards } from '#operator/topology/capacity.ts';
+import { wantedShards } from '#control/topology/capacity.ts';
 import { act } from './act.ts';
 import type { CommandResult, Outcome } from './act.ts';
 import { CompanionObjects } from './companions/objects.ts';

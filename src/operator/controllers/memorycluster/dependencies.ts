@@ -12,8 +12,8 @@ import {
   slotsConfigMapName,
 } from '#api/names.ts';
 import { listAt, numberAt, stringAt } from '#kube/object.ts';
-import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
-import { parseMemberName } from '#operator/topology/members.ts';
+import type { ClusterContext, Manifest } from '#control/resources/manifest.ts';
+import { parseMemberName } from '#control/topology/members.ts';
 import type { Action } from './actions.ts';
 import { settingsSecretName } from './security/settings-secret.ts';
 

@@ -15,18 +15,18 @@ import { parseQuantity } from '#api/schema/quantity.ts';
 import { ownedBy } from '#kube/apply.ts';
 import { listAt, numberAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import type { Manifest } from '#operator/resources/manifest.ts';
+import type { Manifest } from '#control/resources/manifest.ts';
 import {
   inputsHash,
   memberClaim,
   memberInputs,
   memberStatefulSet,
-} from '#operator/resources/member.ts';
-import { logOldSpaceMib } from '#operator/resources/memory.ts';
-import { disruptionBudget, networkPolicy, serviceAccount } from '#operator/resources/policies.ts';
-import { caConfigMap, connectionSecret } from '#operator/resources/secrets.ts';
-import { services } from '#operator/resources/services.ts';
-import type { Member } from '#operator/topology/members.ts';
+} from '#control/resources/member.ts';
+import { logOldSpaceMib } from '#control/resources/memory.ts';
+import { disruptionBudget, networkPolicy, serviceAccount } from '#control/resources/policies.ts';
+import { caConfigMap, connectionSecret } from '#control/resources/secrets.ts';
+import { services } from '#control/resources/services.ts';
+import type { Member } from '#control/topology/members.ts';
 import type { Action, ObjectReference } from './actions.ts';
 import { capacityOf, claimOf } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';

@@ -14,10 +14,10 @@ import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts
 import { INDEX, parsed } from '#operator/controllers/context.ts';
 import type { WatchedKind, ControllerEnv } from '#operator/controllers/context.ts';
 import { REFERENCED_SECRET_MS, secretBytes } from '#operator/controllers/secrets.ts';
-import { ENCRYPTION_KEY, encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
-import { IDENTITY_KEY } from '#operator/resources/secrets.ts';
-import { isEligible } from '#operator/topology/eligible-nodes.ts';
-import type { ObservedNode } from '#operator/topology/eligible-nodes.ts';
+import { ENCRYPTION_KEY, encryptionKeyProblem } from '#control/resources/encryption-key.ts';
+import { IDENTITY_KEY } from '#control/resources/secrets.ts';
+import { isEligible } from '#control/topology/eligible-nodes.ts';
+import type { ObservedNode } from '#control/topology/eligible-nodes.ts';
 import type { ArchiverObserver } from './archive/archiver-observer.ts';
 import { observeRestore } from './backups/observe-restore.ts';
 import { observeSnapshots } from './backups/observe-snapshots.ts';

@@ -12,17 +12,17 @@ import type { Parsed } from '#api/schema/parse.ts';
 import type { SubnetTable } from '#api/subnet-group.ts';
 import type { ArchiveSource, RecoveryTarget } from '#protocol/backup/archive-tasks.ts';
 import type { ArchiverStatus } from '#protocol/backup/archiver.ts';
-import type { ObservedFollowing } from '#operator/topology/following/inputs.ts';
+import type { ObservedFollowing } from '#control/topology/following/inputs.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ObservedBackupJob } from '#operator/controllers/backup-job/job-state.ts';
 import type {
   ParameterGroupEvaluation,
   SubnetGroupEvaluation,
 } from '#operator/controllers/groups/evaluate.ts';
-import type { NodeTypes } from '#operator/resources/memory.ts';
+import type { NodeTypes } from '#control/resources/memory.ts';
 import type { PodResources } from './scheduling/placeholder-pod.ts';
-import type { ObservedNode } from '#operator/topology/eligible-nodes.ts';
-import type { ObservedAcl } from '#operator/topology/settings.ts';
+import type { ObservedNode } from '#control/topology/eligible-nodes.ts';
+import type { ObservedAcl } from '#control/topology/settings.ts';
 
 /** The operator's startup configuration. */
 export interface OperatorConfig {

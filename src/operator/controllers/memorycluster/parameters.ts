@@ -5,7 +5,7 @@
  */
 import { checkParameters, effectiveParameters } from '#protocol/config/parameters.ts';
 import { PARAMETER_NAMES } from '#operator/controllers/groups/evaluate.ts';
-import { LOG_RETENTION_PARAMETER } from '#operator/topology/archiving.ts';
+import { LOG_RETENTION_PARAMETER } from '#control/topology/archiving.ts';
 import type { Observed } from './observed.ts';
 
 type Parameters = Readonly<Record<string, string>>;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { MigrationStatus } from '#clients/admin/wire.ts';
-import type { SlotTransfer } from '#operator/topology/balance.ts';
+import type { SlotTransfer } from '#control/topology/balance.ts';
 import type { Observed, SnapshotSummary } from './observed.ts';
 import { plan } from './plan.ts';
 import { changed, NOW, running, serving, withApplied, withMember } from './testing/observations.ts';

@@ -1,12 +1,12 @@
 /** Builds the view of each shard of a cluster from the status that its members report. Pure. */
 import { identityConfigMapName, memberHost, PEER_PORT } from '#api/names.ts';
-import type { ClusterContext } from '#operator/resources/manifest.ts';
-import { viewShards as viewAll } from '#operator/topology/initial-slots.ts';
-import type { Member } from '#operator/topology/members.ts';
-import { viewShard } from '#operator/topology/shard.ts';
-import type { SeenMember, ShardView } from '#operator/topology/shard.ts';
-import type { PlannedShard } from '#operator/topology/shards.ts';
-import { ALL_SLOTS, type SlotRange } from '#operator/topology/slots.ts';
+import type { ClusterContext } from '#control/resources/manifest.ts';
+import { viewShards as viewAll } from '#control/topology/initial-slots.ts';
+import type { Member } from '#control/topology/members.ts';
+import { viewShard } from '#control/topology/shard.ts';
+import type { SeenMember, ShardView } from '#control/topology/shard.ts';
+import type { PlannedShard } from '#control/topology/shards.ts';
+import { ALL_SLOTS, type SlotRange } from '#control/topology/slots.ts';
 import type { Restoration } from './backups/restoration.ts';
 import { hasServed } from './backups/restore.ts';
 import type { Observed } from './observed.ts';

@@ -17,7 +17,7 @@ import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import { Authorities } from '#operator/controllers/memorycluster/security/authorities.ts';
 import { envWithClient } from '#operator/controllers/memorycluster/testing/context.ts';
 import { NOW, serving } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { inspect } from '#operator/pki/inspect.ts';
+import { inspect } from '#control/pki/inspect.ts';
 import { SnapshotController } from './controller.ts';
 
 const BACKUP_JOB = 'monday-backup-12345678';

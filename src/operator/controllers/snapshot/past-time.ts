@@ -9,8 +9,8 @@ import {
   planStartMs,
   replayJob,
 } from '#operator/controllers/backup-job/recovery.ts';
-import { podSettings } from '#operator/resources/backup-job.ts';
-import { withIdentity } from '#operator/resources/backup-location.ts';
+import { podSettings } from '#control/resources/backup-job.ts';
+import { withIdentity } from '#control/resources/backup-location.ts';
 import type { JobInput } from './step.ts';
 import { backupName, identityBlocker } from './task.ts';
 import type { Blocker } from './task.ts';

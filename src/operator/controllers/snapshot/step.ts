@@ -8,7 +8,7 @@ import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
 import type { BackupJobState } from '#operator/controllers/backup-job/job-state.ts';
-import type { BackupJobRequest } from '#operator/resources/backup-job.ts';
+import type { BackupJobRequest } from '#control/resources/backup-job.ts';
 
 export interface ObservedSnapshot {
   readonly generation: number;

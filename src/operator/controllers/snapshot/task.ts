@@ -10,9 +10,9 @@ import type { Parsed } from '#api/schema/parse.ts';
 import type { BackupTask, CopyTask } from '#protocol/backup/task.ts';
 import { parseSlotRange } from '#base/slot.ts';
 import { sourceOf } from '#operator/controllers/memorycluster/backups/observe-snapshots.ts';
-import { clusterAccess, podSettings } from '#operator/resources/backup-job.ts';
-import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
-import { identitiesOf, type Locations } from '#operator/resources/backup-pod.ts';
+import { clusterAccess, podSettings } from '#control/resources/backup-job.ts';
+import { accessTo, withIdentity } from '#control/resources/backup-location.ts';
+import { identitiesOf, type Locations } from '#control/resources/backup-pod.ts';
 import { exportedCondition, verifiedCondition } from './backup-status.ts';
 import type { JobInput, ObservedSnapshot } from './step.ts';
 

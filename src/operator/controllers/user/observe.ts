@@ -6,7 +6,7 @@ import type { KubeObject } from '#kube/object.ts';
 import { parsed } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { REFERENCED_SECRET_MS, secretBytes } from '#operator/controllers/secrets.ts';
-import { passwordWarning, passwordProblem } from '#operator/resources/password.ts';
+import { passwordWarning, passwordProblem } from '#control/resources/password.ts';
 import { evaluateUser } from './evaluate.ts';
 import type { Password, UserEvaluation } from './evaluate.ts';
 

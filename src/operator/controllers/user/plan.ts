@@ -5,7 +5,7 @@ import { mergeConditions } from '#api/conditions/conditions.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import type { UserStatus } from '#api/user.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
-import { hasOtherVersion } from '#operator/topology/settings.ts';
+import { hasOtherVersion } from '#control/topology/settings.ts';
 import type { UserIntent, UserEvaluation } from './evaluate.ts';
 
 export interface ObservedUser {

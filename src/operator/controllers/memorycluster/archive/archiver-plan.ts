@@ -11,12 +11,12 @@ import {
   companionSettings,
   isCompanionDeployed,
 } from '#operator/controllers/memorycluster/companions/inputs.ts';
-import { clusterAccess } from '#operator/resources/backup-job.ts';
-import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
+import { clusterAccess } from '#control/resources/backup-job.ts';
+import { accessTo, withIdentity } from '#control/resources/backup-location.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
-import { archiveCondition, archiveHealth } from '#operator/topology/archive-status.ts';
-import type { ArchiveCondition, ArchiveHealth } from '#operator/topology/archive-status.ts';
-import { archiverOptions } from '#operator/topology/archiving.ts';
+import { archiveCondition, archiveHealth } from '#control/topology/archive-status.ts';
+import type { ArchiveCondition, ArchiveHealth } from '#control/topology/archive-status.ts';
+import { archiverOptions } from '#control/topology/archiving.ts';
 import { blockerOf, isArchived } from './blockers.ts';
 
 /** The reasons that stay in the status while the archiver or the operator restarts. */

@@ -3,10 +3,10 @@ import { hasLocation } from '#api/backups.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import type { ClusterContext } from '#operator/resources/manifest.ts';
-import { type ArchiveCondition, archiveCondition } from '#operator/topology/archive-status.ts';
-import { membersWithoutFeed } from '#operator/topology/archiving.ts';
-import type { ShardView } from '#operator/topology/shard.ts';
+import type { ClusterContext } from '#control/resources/manifest.ts';
+import { type ArchiveCondition, archiveCondition } from '#control/topology/archive-status.ts';
+import { membersWithoutFeed } from '#control/topology/archiving.ts';
+import type { ShardView } from '#control/topology/shard.ts';
 
 export interface ArchiveInputs {
   readonly observed: Observed;

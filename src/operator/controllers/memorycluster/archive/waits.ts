@@ -15,7 +15,7 @@ import {
   isChainClosed,
   NEW_SHARD_WAIT_MS,
   unarchivedShards,
-} from '#operator/topology/archiving.ts';
+} from '#control/topology/archiving.ts';
 import { type ArchiveInputs, isArchived } from './blockers.ts';
 
 export interface ArchiveWait {

@@ -23,7 +23,7 @@ import {
   running,
   serving,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { taskHash } from '#operator/resources/backup-job.ts';
+import { taskHash } from '#control/resources/backup-job.ts';
 import { archiveOrigin } from './archive-restore.ts';
 
 const FROM = { clusterName: 'old', time: 'latest', backups: ARCHIVED_SPEC.backups };

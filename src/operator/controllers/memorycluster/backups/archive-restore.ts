@@ -18,13 +18,13 @@ import {
   toleratingLag,
 } from '#operator/controllers/backup-job/recovery.ts';
 import type { Observed, RestoreState } from '#operator/controllers/memorycluster/observed.ts';
-import { podSettings, taskHash } from '#operator/resources/backup-job.ts';
-import { accessTo, withIdentity } from '#operator/resources/backup-location.ts';
-import { identitiesOf } from '#operator/resources/backup-pod.ts';
-import type { ClusterContext } from '#operator/resources/manifest.ts';
+import { podSettings, taskHash } from '#control/resources/backup-job.ts';
+import { accessTo, withIdentity } from '#control/resources/backup-location.ts';
+import { identitiesOf } from '#control/resources/backup-pod.ts';
+import type { ClusterContext } from '#control/resources/manifest.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
-import { describeRecoveryPoint, recoveryPointOf } from '#operator/topology/archive-status.ts';
-import { recoveryTarget } from '#operator/topology/archiving.ts';
+import { describeRecoveryPoint, recoveryPointOf } from '#control/topology/archive-status.ts';
+import { recoveryTarget } from '#control/topology/archiving.ts';
 import type { RestoreRequest, Restoration } from './restoration.ts';
 
 type RestoreStatus = NonNullable<MemoryClusterStatus['restore']>;

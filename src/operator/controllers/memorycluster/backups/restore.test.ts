@@ -23,7 +23,7 @@ import {
   running,
   serving,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { podHash, taskHash } from '#operator/resources/backup-job.ts';
+import { podHash, taskHash } from '#control/resources/backup-job.ts';
 
 const LATER = '2026-01-01T00:10:00.000Z';
 const SPEC = { numShards: 2, snapshotName: 'monday' };

@@ -5,7 +5,7 @@
 import { Cron, CronPattern } from 'croner';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { errorMessage } from '#kube/errors.ts';
-import { dailyWindowFor, lastOpening } from '#operator/topology/windows.ts';
+import { dailyWindowFor, lastOpening } from '#control/topology/windows.ts';
 
 /** Each Snapshot is an object in the API server and in the operator's cache, and each backup reads all manifests. */
 export const MAX_RETAINED = 1500;

@@ -11,7 +11,7 @@ import { OPERATOR_NAME, ANNOTATIONS, LABELS } from '#api/names.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { SnapshotSummary } from '#operator/controllers/memorycluster/observed.ts';
-import type { Manifest } from '#operator/resources/manifest.ts';
+import type { Manifest } from '#control/resources/manifest.ts';
 import { scheduleOf } from './schedule.ts';
 import type { Schedule } from './schedule.ts';
 

@@ -4,7 +4,7 @@ import { type Companion, companionPolicyName } from '#api/names.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { NAMES_KNOWN_MS } from '#operator/controllers/memorycluster/membership/addresses.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import type { KnownShard } from '#operator/resources/backup-job.ts';
+import type { KnownShard } from '#control/resources/backup-job.ts';
 
 /** Returns true if any object of the companion exists. */
 export function isCompanionDeployed(

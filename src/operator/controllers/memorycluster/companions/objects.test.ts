@@ -22,10 +22,10 @@ import {
 } from '#operator/controllers/memorycluster/testing/following.ts';
 import { CLUSTER_ID, NOW } from '#operator/controllers/memorycluster/testing/observations.ts';
 import { secretText } from '#operator/controllers/secrets.ts';
-import { backupJobUri, replicatorUri } from '#operator/pki/certificate.ts';
-import { inspect, signerOf } from '#operator/pki/inspect.ts';
-import { splitBundle } from '#operator/pki/rotation.ts';
-import { encryptionKeyProblem } from '#operator/resources/encryption-key.ts';
+import { backupJobUri, replicatorUri } from '#control/pki/certificate.ts';
+import { inspect, signerOf } from '#control/pki/inspect.ts';
+import { splitBundle } from '#control/pki/rotation.ts';
+import { encryptionKeyProblem } from '#control/resources/encryption-key.ts';
 import { CompanionObjects } from './objects.ts';
 
 let server: FakeApiServer;

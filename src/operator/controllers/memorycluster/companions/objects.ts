@@ -21,17 +21,17 @@ import {
   withAllowedChanges,
 } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
 import { REFERENCED_SECRET_MS, secretText } from '#operator/controllers/secrets.ts';
-import { archiverSpec } from '#operator/resources/archiver.ts';
+import { archiverSpec } from '#control/resources/archiver.ts';
 import {
   companionDeployment,
   companionPolicy,
   companionSecret,
   type CompanionSpec,
   SPOOL_KEY_FILE,
-} from '#operator/resources/companion.ts';
-import { contentHash } from '#operator/resources/content-hash.ts';
-import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
-import { replicatorSpec } from '#operator/resources/replicator.ts';
+} from '#control/resources/companion.ts';
+import { contentHash } from '#control/resources/content-hash.ts';
+import type { ClusterContext, Manifest } from '#control/resources/manifest.ts';
+import { replicatorSpec } from '#control/resources/replicator.ts';
 import { companionPod } from './observer.ts';
 
 interface Applied {

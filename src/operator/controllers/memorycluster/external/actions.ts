@@ -5,8 +5,8 @@ import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import { type ClusterView, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { isAddressPropagating } from '#operator/controllers/memorycluster/membership/addresses.ts';
 import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
-import type { Manifest } from '#operator/resources/manifest.ts';
-import { encoded } from '#operator/resources/secrets.ts';
+import type { Manifest } from '#control/resources/manifest.ts';
+import { encoded } from '#control/resources/secrets.ts';
 import { externalService } from './services.ts';
 
 /** Addresses that are requested together become usable at different times, so a switchover waits this long. */

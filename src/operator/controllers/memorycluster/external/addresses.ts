@@ -11,7 +11,7 @@ import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { externalPort, externalServiceName } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import type { Member } from '#operator/topology/members.ts';
+import type { Member } from '#control/topology/members.ts';
 import { allocationOf, externalRefusal, templateHost } from './services.ts';
 
 /** The part of the observed state that does not depend on the members' responses. */

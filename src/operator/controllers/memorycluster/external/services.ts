@@ -6,17 +6,17 @@ import { type ExternalSpec, externalRules, withPlaceholders } from '#api/externa
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { externalPort, externalServiceName, LABELS, PORT_NAMES } from '#api/names.ts';
 import { type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
-import { splitNames } from '#operator/resources/certificate-names.ts';
-import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
+import { splitNames } from '#control/resources/certificate-names.ts';
+import type { ClusterContext, Manifest } from '#control/resources/manifest.ts';
 import {
   clusterLabels,
   clusterSelector,
   memberLabels,
   ownedMetadata,
   withoutEmpty,
-} from '#operator/resources/manifest.ts';
-import { ipFamilies } from '#operator/resources/services.ts';
-import { type Member, shardName } from '#operator/topology/members.ts';
+} from '#control/resources/manifest.ts';
+import { ipFamilies } from '#control/resources/services.ts';
+import { type Member, shardName } from '#control/topology/members.ts';
 
 export type Scope = Pick<ClusterContext, 'name' | 'namespace' | 'spec'>;
 

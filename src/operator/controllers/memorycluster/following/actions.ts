@@ -11,9 +11,9 @@ import {
   isCompanionDeployed,
 } from '#operator/controllers/memorycluster/companions/inputs.ts';
 import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
-import { clusterAccess, type KnownShard } from '#operator/resources/backup-job.ts';
-import { type FollowPlan, planFollowing } from '#operator/topology/following/plan.ts';
-import { cutoverStep } from '#operator/topology/following/requests.ts';
+import { clusterAccess, type KnownShard } from '#control/resources/backup-job.ts';
+import { type FollowPlan, planFollowing } from '#control/topology/following/plan.ts';
+import { cutoverStep } from '#control/topology/following/requests.ts';
 
 /** Requeue delays during a cutover, in which clients cannot write. */
 const READ_BACK_MS = 20;

@@ -1,7 +1,7 @@
 /** Builds the Events of a following cluster. Pure. */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
-import { needsIntervention } from '#operator/topology/following/condition.ts';
+import { needsIntervention } from '#control/topology/following/condition.ts';
 
 /** Returns an Event for a forced promotion, and for a new reason of the condition `Following`. */
 export function followEvents(

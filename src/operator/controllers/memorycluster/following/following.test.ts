@@ -17,7 +17,7 @@ import {
   running,
   summarizeActions,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { cutoverStep } from '#operator/topology/following/requests.ts';
+import { cutoverStep } from '#control/topology/following/requests.ts';
 import type { ReplicatorStatus } from '#protocol/replicator/status.ts';
 
 const READY = { result: 'ready', token: 'switchover', request: '1' } as const;

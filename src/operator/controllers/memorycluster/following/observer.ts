@@ -13,12 +13,12 @@ import {
 import type { MemberPool } from '#operator/controllers/memorycluster/membership/member-pool.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { REFERENCED_SECRET_MS, secretText } from '#operator/controllers/secrets.ts';
-import { SPOOL_KEY_FILE } from '#operator/resources/companion.ts';
-import { isUnpromoted, NOTHING_OBSERVED } from '#operator/topology/following/inputs.ts';
-import type { ObservedFollowing } from '#operator/topology/following/inputs.ts';
-import { type CutoverStep, cutoverStep } from '#operator/topology/following/requests.ts';
-import { parseMemberName } from '#operator/topology/members.ts';
-import { primaryOf } from '#operator/topology/shard.ts';
+import { SPOOL_KEY_FILE } from '#control/resources/companion.ts';
+import { isUnpromoted, NOTHING_OBSERVED } from '#control/topology/following/inputs.ts';
+import type { ObservedFollowing } from '#control/topology/following/inputs.ts';
+import { type CutoverStep, cutoverStep } from '#control/topology/following/requests.ts';
+import { parseMemberName } from '#control/topology/members.ts';
+import { primaryOf } from '#control/topology/shard.ts';
 import type { CutoverCheck, ReplicatorStatus } from '#protocol/replicator/status.ts';
 import { requestCutover, requestReplicatorStatus } from './requests.ts';
 

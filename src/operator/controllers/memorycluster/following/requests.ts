@@ -9,7 +9,7 @@ import {
   requestJson,
   text,
 } from '#operator/controllers/memorycluster/companions/request.ts';
-import type { CutoverStep } from '#operator/topology/following/requests.ts';
+import type { CutoverStep } from '#control/topology/following/requests.ts';
 import { FENCE_TOKEN_PREFIX } from '#protocol/replicator/config.ts';
 import type { CutoverCheck, ReplicatorStatus } from '#protocol/replicator/status.ts';
 

@@ -1,13 +1,13 @@
 /** Holds back the members and shards of a new following cluster until its replicator is ready for them. Pure. */
 import { hasServed, newShards } from '#operator/controllers/memorycluster/backups/restore.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import type { ClusterContext } from '#operator/resources/manifest.ts';
+import type { ClusterContext } from '#control/resources/manifest.ts';
 import {
   hasPassedPreflight,
   isSeeding,
   seedDigests,
   startsByFollowing,
-} from '#operator/topology/following/seeding.ts';
+} from '#control/topology/following/seeding.ts';
 
 export interface Seeding {
   /** True until the preflight check has passed. No member is created meanwhile. */

@@ -9,10 +9,10 @@ import { ownedBy } from '#kube/apply.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ExternalAccess } from '#operator/controllers/memorycluster/external/addresses.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import type { ClusterContext } from '#operator/resources/manifest.ts';
-import { memberService } from '#operator/resources/services.ts';
-import type { Member } from '#operator/topology/members.ts';
-import type { ShardView } from '#operator/topology/shard.ts';
+import type { ClusterContext } from '#control/resources/manifest.ts';
+import { memberService } from '#control/resources/services.ts';
+import type { Member } from '#control/topology/members.ts';
+import type { ShardView } from '#control/topology/shard.ts';
 
 /**
  * How long DNS may return the old address of a recreated pod. The pod is not a switchover target during this time,

@@ -1,5 +1,5 @@
 /**
- * Lists the shards and members of a cluster: those that the spec requires and those that exist. `#operator/topology`
+ * Lists the shards and members of a cluster: those that the spec requires and those that exist. `#control/topology`
  * decides what happens to members that the spec no longer requires. Pure.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
@@ -13,10 +13,10 @@ import {
   parseMemberName,
   shardMembers,
   withLeaving,
-} from '#operator/topology/members.ts';
-import type { Member } from '#operator/topology/members.ts';
-import { planShards } from '#operator/topology/shards.ts';
-import type { PlannedShard, ShardRecords } from '#operator/topology/shards.ts';
+} from '#control/topology/members.ts';
+import type { Member } from '#control/topology/members.ts';
+import { planShards } from '#control/topology/shards.ts';
+import type { PlannedShard, ShardRecords } from '#control/topology/shards.ts';
 
 type Known = Pick<Observed, 'live' | 'object' | 'records' | 'retiring' | 'retired' | 'isAdopted'>;
 type Desired = Pick<MemoryClusterSpec, 'numShards' | 'storage'>;

@@ -7,9 +7,9 @@ import type { Json } from '#api/object.ts';
 import { effectiveParameters } from '#protocol/config/parameters.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { identityConfigMap } from '#operator/resources/secrets.ts';
-import { withLogRetention } from '#operator/topology/archiving.ts';
-import { lacksSettings, settingsFor } from '#operator/topology/settings.ts';
+import { identityConfigMap } from '#control/resources/secrets.ts';
+import { withLogRetention } from '#control/topology/archiving.ts';
+import { lacksSettings, settingsFor } from '#control/topology/settings.ts';
 import { clientHostOf } from './addresses.ts';
 
 export function formationActions(view: ClusterView): readonly Action[] {

@@ -1,14 +1,14 @@
 /**
  * Turns each shard's next membership step (replacing a lost disk, adding a member or removing one) into an action.
- * `#operator/topology/membership.ts` chooses the step, for both the operator and local mode. Pure.
+ * `#control/topology/membership.ts` chooses the step, for both the operator and local mode. Pure.
  */
 import { truncatedList } from '#api/truncated-list.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
-import type { MembershipStep } from '#operator/topology/membership.ts';
-import { isReshaping } from '#operator/topology/shard.ts';
-import type { ShardView } from '#operator/topology/shard.ts';
+import type { MembershipStep } from '#control/topology/membership.ts';
+import { isReshaping } from '#control/topology/shard.ts';
+import type { ShardView } from '#control/topology/shard.ts';
 import { isAddressPropagating } from './addresses.ts';
 
 /**

@@ -6,7 +6,7 @@ import type { KubeClient } from '#kube/client.ts';
 import { ApiError } from '#kube/errors.ts';
 import { fieldAt, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import type { ObservedNode } from '#operator/topology/eligible-nodes.ts';
+import type { ObservedNode } from '#control/topology/eligible-nodes.ts';
 
 const ZONE = 'topology.kubernetes.io/zone';
 const FRESH_MS = 60_000;

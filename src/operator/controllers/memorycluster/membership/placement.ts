@@ -7,8 +7,8 @@ import { stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { DesiredState } from '#operator/controllers/memorycluster/accept.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import type { Member } from '#operator/topology/members.ts';
-import { assignZones, usableZones } from '#operator/topology/zones.ts';
+import type { Member } from '#control/topology/members.ts';
+import { assignZones, usableZones } from '#control/topology/zones.ts';
 
 /** Matches the message of older and newer schedulers when a volume is not accessible from a node. */
 export const VOLUME_ELSEWHERE = /volume node affinity|PersistentVolume's node affinity/;

@@ -18,8 +18,8 @@ import {
   planRecovery,
   remainderOf,
   type RecoveryPlan,
-} from '#operator/topology/recovery.ts';
-import type { ShardView } from '#operator/topology/shard.ts';
+} from '#control/topology/recovery.ts';
+import type { ShardView } from '#control/topology/shard.ts';
 
 interface GivenRecovery {
   readonly command: CommandRun;

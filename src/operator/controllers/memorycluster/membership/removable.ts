@@ -1,7 +1,7 @@
 /** Checks whether a shard keeps a healthy majority without a given member. Pure. */
 import { isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import type { Member } from '#operator/topology/members.ts';
+import type { Member } from '#control/topology/members.ts';
 
 /** Returns true if the other healthy voters of the shard are a majority. They then also have every committed entry. */
 export function canSpare({ shards, observed }: ClusterView, member: Member): boolean {

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { ObservedMember } from '#operator/controllers/memorycluster/observed.ts';
-import { primaryOf } from '#operator/topology/shard.ts';
+import { primaryOf } from '#control/topology/shard.ts';
 
 type Members = ReadonlyMap<string, ObservedMember>;
 

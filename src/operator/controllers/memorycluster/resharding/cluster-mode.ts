@@ -8,7 +8,7 @@ import { itemNamed, listAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { optionName } from '#protocol/config/arguments.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import { followingPause } from '#operator/topology/following/inputs.ts';
+import { followingPause } from '#control/topology/following/inputs.ts';
 
 /**
  * Returns why the cluster must stay in standalone mode although its spec requests cluster mode; null if it can switch.

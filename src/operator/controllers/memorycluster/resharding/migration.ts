@@ -1,6 +1,6 @@
 /**
  * Produces the actions, status messages and Events for slot migration and for the removal of empty shards.
- * `#operator/topology/resharding.ts` decides which slots go to which shard. Pure.
+ * `#control/topology/resharding.ts` decides which slots go to which shard. Pure.
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { disruptionBudgetName, identityConfigMapName, primaryServiceName } from '#api/names.ts';
@@ -13,7 +13,7 @@ import { reshardingOf } from '#operator/controllers/memorycluster/cluster-view.t
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { SLOTS_WAIT } from '#operator/controllers/memorycluster/rollout/exclusion.ts';
 import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
-import { primaryHost } from '#operator/resources/services.ts';
+import { primaryHost } from '#control/resources/services.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
 
 type Progress = NonNullable<MemoryClusterStatus['pendingUpdates']>['resharding'];

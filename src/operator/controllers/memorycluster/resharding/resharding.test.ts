@@ -21,10 +21,10 @@ import {
   withApplied,
   withMember,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { countSlots, type SlotTransfer } from '#operator/topology/balance.ts';
-import { parseMemberName } from '#operator/topology/members.ts';
-import { divide } from '#operator/topology/slot-assignment.ts';
-import { slotRangeText, type SlotRange } from '#operator/topology/slots.ts';
+import { countSlots, type SlotTransfer } from '#control/topology/balance.ts';
+import { parseMemberName } from '#control/topology/members.ts';
+import { divide } from '#control/topology/slot-assignment.ts';
+import { slotRangeText, type SlotRange } from '#control/topology/slots.ts';
 import { assignmentConfigMap } from './slot-assignment.ts';
 
 const IDLE: MigrationStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };

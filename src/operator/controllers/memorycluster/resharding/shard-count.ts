@@ -6,9 +6,9 @@ import {
   shardRecords,
 } from '#operator/controllers/memorycluster/membership/member-list.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import { followingPause } from '#operator/topology/following/inputs.ts';
-import { decideShards as decide } from '#operator/topology/shard-count.ts';
-import type { ShardsDecision } from '#operator/topology/shard-count.ts';
+import { followingPause } from '#control/topology/following/inputs.ts';
+import { decideShards as decide } from '#control/topology/shard-count.ts';
+import type { ShardsDecision } from '#control/topology/shard-count.ts';
 import { isStandalone } from './cluster-mode.ts';
 
 /** @param sets the members' StatefulSets */

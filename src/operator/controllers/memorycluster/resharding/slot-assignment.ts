@@ -6,9 +6,9 @@ import { slotsConfigMapName } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
 import { stringAt } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
-import { ownedMetadata } from '#operator/resources/manifest.ts';
-import type { SlotAssignment } from '#operator/topology/slot-assignment.ts';
+import type { ClusterContext, Manifest } from '#control/resources/manifest.ts';
+import { ownedMetadata } from '#control/resources/manifest.ts';
+import type { SlotAssignment } from '#control/topology/slot-assignment.ts';
 
 const KEY = 'slots.json';
 

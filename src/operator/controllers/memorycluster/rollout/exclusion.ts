@@ -8,7 +8,7 @@
  */
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import type { Member } from '#operator/topology/members.ts';
+import type { Member } from '#control/topology/members.ts';
 
 /** A pod that was merely recreated, for example by a drain, is ready within this time. */
 export const UNREADY_MS = 300_000;

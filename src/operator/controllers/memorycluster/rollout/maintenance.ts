@@ -21,9 +21,9 @@ import {
 } from '#operator/controllers/memorycluster/objects.ts';
 import { isStandalone } from '#operator/controllers/memorycluster/resharding/cluster-mode.ts';
 import { outgrownVolumes } from '#operator/controllers/memorycluster/storage/undersized-volumes.ts';
-import { CLIENT_TLS_VOLUME } from '#operator/resources/member.ts';
-import type { Member } from '#operator/topology/members.ts';
-import { isOpen } from '#operator/topology/windows.ts';
+import { CLIENT_TLS_VOLUME } from '#control/resources/member.ts';
+import type { Member } from '#control/topology/members.ts';
+import { isOpen } from '#control/topology/windows.ts';
 import { areHealthy, strandedShards, UNREADY_MS } from './exclusion.ts';
 
 /** The fraction of `maxmemory` at which writes are refused or soon will be. */

@@ -6,7 +6,7 @@ import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { progressOf } from '#operator/controllers/memorycluster/resharding/migration.ts';
 import type { Findings } from '#operator/controllers/memorycluster/status/conditions.ts';
 import { outgrownVolumes } from '#operator/controllers/memorycluster/storage/undersized-volumes.ts';
-import { isOpen, nextOpening } from '#operator/topology/windows.ts';
+import { isOpen, nextOpening } from '#control/topology/windows.ts';
 import { hasChangesAhead } from './maintenance.ts';
 
 type Pending = NonNullable<MemoryClusterStatus['pendingUpdates']>;

@@ -18,7 +18,7 @@ import { newCommands, refusalText } from '#operator/controllers/memorycluster/co
 import type { EndedCommand, GivenCommand } from '#operator/controllers/memorycluster/commands.ts';
 import { canSpare } from '#operator/controllers/memorycluster/membership/removable.ts';
 import { wantedClaim } from '#operator/controllers/memorycluster/objects.ts';
-import type { Member } from '#operator/topology/members.ts';
+import type { Member } from '#control/topology/members.ts';
 
 type RequestedOperation = NonNullable<MemoryClusterStatus['runningCommands']>[number];
 

@@ -17,9 +17,9 @@ import {
 } from '#operator/controllers/memorycluster/objects.ts';
 import { planScheduling } from '#operator/controllers/memorycluster/scheduling/placeholder-plan.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
-import type { Member } from '#operator/topology/members.ts';
-import { nextRolloutStep } from '#operator/topology/rollout.ts';
-import type { RolloutMember } from '#operator/topology/rollout.ts';
+import type { Member } from '#control/topology/members.ts';
+import { nextRolloutStep } from '#control/topology/rollout.ts';
+import type { RolloutMember } from '#control/topology/rollout.ts';
 import { areSlotsMigrating, isStuck, strandedShards } from './exclusion.ts';
 import { cannotWait, holdsChangesBack } from './maintenance.ts';
 import type { RolloutPlan, SchedulingPlan } from './rollout-plan.ts';

@@ -9,9 +9,9 @@ import type { ClusterView } from '#operator/controllers/memorycluster/cluster-vi
 import { newCommands } from '#operator/controllers/memorycluster/commands.ts';
 import type { EndedCommand } from '#operator/controllers/memorycluster/commands.ts';
 import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
-import { isReshaping } from '#operator/topology/shard.ts';
-import { compareVersions } from '#operator/topology/versions.ts';
-import { isOpen } from '#operator/topology/windows.ts';
+import { isReshaping } from '#control/topology/shard.ts';
+import { compareVersions } from '#control/topology/versions.ts';
+import { isOpen } from '#control/topology/windows.ts';
 import { areHealthy } from './exclusion.ts';
 import type { UpgradeState } from './fleet.ts';
 import { hasChangesAhead } from './maintenance.ts';

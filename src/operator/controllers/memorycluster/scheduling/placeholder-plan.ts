@@ -26,11 +26,11 @@ import type { ObservedPod } from '#operator/controllers/memorycluster/observed.t
 import type { SchedulingPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
 import { SETTLED_MS } from '#operator/controllers/memorycluster/status/pod-failures.ts';
 import { sizeOf } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
-import { inZone } from '#operator/resources/affinity.ts';
-import { contentHash } from '#operator/resources/content-hash.ts';
+import { inZone } from '#control/resources/affinity.ts';
+import { contentHash } from '#control/resources/content-hash.ts';
 import { dryRunPod, onNode, requiredNodeTerms } from './placeholder-pod.ts';
-import { isEligible } from '#operator/topology/eligible-nodes.ts';
-import type { Member } from '#operator/topology/members.ts';
+import { isEligible } from '#control/topology/eligible-nodes.ts';
+import type { Member } from '#control/topology/members.ts';
 import { exceeds, increase, memberResources, normalized } from './pod-resources.ts';
 
 /** A member whose pod has a node, and whose next pod is scheduled differently. */

@@ -10,8 +10,8 @@ import {
   type Manifest,
   ownedMetadata,
   withoutEmpty,
-} from '#operator/resources/manifest.ts';
-import { CONTAINER_SECURITY } from '#operator/resources/pod-parts.ts';
+} from '#control/resources/manifest.ts';
+import { CONTAINER_SECURITY } from '#control/resources/pod-parts.ts';
 
 /** Quantities by resource name, such as `cpu`. */
 export type Quantities = Readonly<Record<string, string>>;

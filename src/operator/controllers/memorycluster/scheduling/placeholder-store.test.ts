@@ -5,7 +5,7 @@ import { fieldAt, type KubeObject } from '#kube/object.ts';
 import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import { created, NOW, serving } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { inZone } from '#operator/resources/affinity.ts';
+import { inZone } from '#control/resources/affinity.ts';
 import { requiredNodeTerms } from './placeholder-pod.ts';
 import { PlaceholderStore, RETRY_MS } from './placeholder-store.ts';
 

@@ -10,7 +10,7 @@ import { pathOf } from '#kube/kinds.ts';
 import { listAt } from '#kube/object.ts';
 import type { PlaceholderRequest } from '#operator/controllers/memorycluster/actions.ts';
 import type { PodRefusal } from '#operator/controllers/memorycluster/observed.ts';
-import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
+import type { ClusterContext, Manifest } from '#control/resources/manifest.ts';
 import { placeholderPod } from './placeholder-pod.ts';
 import { fitsQuotaAfter, withMinimums } from './pod-resources.ts';
 

@@ -11,7 +11,7 @@ import {
   created,
   NOW,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
-import type { ClusterContext } from '#operator/resources/manifest.ts';
+import type { ClusterContext } from '#control/resources/manifest.ts';
 import { Authorities } from './authorities.ts';
 
 const SECRETS = '/api/v1/namespaces/app/secrets';

@@ -18,14 +18,14 @@ import type { ControllerEnv } from '#operator/controllers/context.ts';
 import type { ClaimReference, RotationStep } from '#operator/controllers/memorycluster/actions.ts';
 import type { CaName, ObservedCa } from '#operator/controllers/memorycluster/observed.ts';
 import { secretText } from '#operator/controllers/secrets.ts';
-import { createCa, createSuccessor, crossSign } from '#operator/pki/certificate.ts';
-import { expiryMs } from '#operator/pki/inspect.ts';
-import { adoptNext, beginRotation, caPhase, finishRotation } from '#operator/pki/rotation.ts';
-import type { CaState } from '#operator/pki/rotation.ts';
-import { ownerReference, withoutEmpty } from '#operator/resources/manifest.ts';
-import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
-import { caSecret } from '#operator/resources/secrets.ts';
-import type { PemPair } from '#operator/resources/secrets.ts';
+import { createCa, createSuccessor, crossSign } from '#control/pki/certificate.ts';
+import { expiryMs } from '#control/pki/inspect.ts';
+import { adoptNext, beginRotation, caPhase, finishRotation } from '#control/pki/rotation.ts';
+import type { CaState } from '#control/pki/rotation.ts';
+import { ownerReference, withoutEmpty } from '#control/resources/manifest.ts';
+import type { ClusterContext, Manifest } from '#control/resources/manifest.ts';
+import { caSecret } from '#control/resources/secrets.ts';
+import type { PemPair } from '#control/resources/secrets.ts';
 
 /** The MemoryCluster that Secrets belong to. */
 export type Owner = Pick<ClusterContext, 'namespace' | 'name' | 'uid'>;

@@ -7,10 +7,10 @@ import {
   CertificateWorld,
   SECRETS,
 } from '#operator/controllers/memorycluster/testing/certificate-world.ts';
-import { createCa } from '#operator/pki/certificate.ts';
-import { expiryMs, signerOf } from '#operator/pki/inspect.ts';
-import { splitBundle } from '#operator/pki/rotation.ts';
-import type { PemIdentity } from '#operator/resources/secrets.ts';
+import { createCa } from '#control/pki/certificate.ts';
+import { expiryMs, signerOf } from '#control/pki/inspect.ts';
+import { splitBundle } from '#control/pki/rotation.ts';
+import type { PemIdentity } from '#control/resources/secrets.ts';
 
 const DAY_MS = 86_400_000;
 const FIRST = 'shop-0001-001';

@@ -23,14 +23,14 @@ import {
   memberUri,
   operatorUri,
   replicatorUri,
-} from '#operator/pki/certificate.ts';
-import type { SubjectNames } from '#operator/pki/certificate.ts';
-import { expiryMs, renewalReason } from '#operator/pki/inspect.ts';
-import { trustBundle } from '#operator/pki/rotation.ts';
-import type { ClusterContext } from '#operator/resources/manifest.ts';
-import { peerTlsSecret } from '#operator/resources/secrets.ts';
-import type { PemIdentity } from '#operator/resources/secrets.ts';
-import { type Member, parseMemberName } from '#operator/topology/members.ts';
+} from '#control/pki/certificate.ts';
+import type { SubjectNames } from '#control/pki/certificate.ts';
+import { expiryMs, renewalReason } from '#control/pki/inspect.ts';
+import { trustBundle } from '#control/pki/rotation.ts';
+import type { ClusterContext } from '#control/resources/manifest.ts';
+import { peerTlsSecret } from '#control/resources/secrets.ts';
+import type { PemIdentity } from '#control/resources/secrets.ts';
+import { type Member, parseMemberName } from '#control/topology/members.ts';
 import { Authorities, keepersOf, observeCa, pairOf } from './authorities.ts';
 import type { Authority, Owner } from './authorities.ts';
 import { Issuers } from './issuer.ts';

@@ -2,7 +2,7 @@
 import { matchesSelector } from '#kube/label-selector.ts';
 import { fieldAt, listAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { clusterLabels } from '#operator/resources/manifest.ts';
+import { clusterLabels } from '#control/resources/manifest.ts';
 
 /** Drops the rules of a policy. A Kubernetes cluster can have thousands of policies, and only their scope matters. */
 export function policyScope(policy: KubeObject): KubeObject {

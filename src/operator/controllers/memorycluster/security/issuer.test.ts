@@ -3,9 +3,9 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { fieldAt, listAt } from '#kube/object.ts';
 import { CertificateWorld } from '#operator/controllers/memorycluster/testing/certificate-world.ts';
 import { serving } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { createCa, crossSign, issue, type KeyPair } from '#operator/pki/certificate.ts';
-import { signerOf } from '#operator/pki/inspect.ts';
-import type { PemIdentity } from '#operator/resources/secrets.ts';
+import { createCa, crossSign, issue, type KeyPair } from '#control/pki/certificate.ts';
+import { signerOf } from '#control/pki/inspect.ts';
+import type { PemIdentity } from '#control/resources/secrets.ts';
 
 const API = '/apis/cert-manager.io/v1/namespaces/app';
 const NAME = 'shop-tls-issued';

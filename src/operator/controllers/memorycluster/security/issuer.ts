@@ -13,11 +13,11 @@ import { applyNeeded } from '#kube/owned-fields.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import type { IssuerProblem } from '#operator/controllers/memorycluster/observed.ts';
 import { REFERENCED_SECRET_MS, secretText } from '#operator/controllers/secrets.ts';
-import { expiryMs, inspect, isNamed, pairProblem, signerOf } from '#operator/pki/inspect.ts';
-import { joinBundle } from '#operator/pki/rotation.ts';
-import { issuerCertificate } from '#operator/resources/issuer-certificate.ts';
-import type { ClusterScope, Manifest } from '#operator/resources/manifest.ts';
-import type { PemIdentity } from '#operator/resources/secrets.ts';
+import { expiryMs, inspect, isNamed, pairProblem, signerOf } from '#control/pki/inspect.ts';
+import { joinBundle } from '#control/pki/rotation.ts';
+import { issuerCertificate } from '#control/resources/issuer-certificate.ts';
+import type { ClusterScope, Manifest } from '#control/resources/manifest.ts';
+import type { PemIdentity } from '#control/resources/secrets.ts';
 import { type Owner, pairOf } from './authorities.ts';
 import type { ServingSubject } from './serving-names.ts';
 

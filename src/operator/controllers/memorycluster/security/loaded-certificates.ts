@@ -9,8 +9,8 @@ import { stringAt } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { CaName, ObservedMember } from '#operator/controllers/memorycluster/observed.ts';
-import { contentHash } from '#operator/resources/content-hash.ts';
-import type { Member } from '#operator/topology/members.ts';
+import { contentHash } from '#control/resources/content-hash.ts';
+import type { Member } from '#control/topology/members.ts';
 
 /** Returns the members that may still use an older certificate of `ca`. */
 export function membersBehind(view: ClusterView, ca: CaName): readonly ObservedMember[] {

@@ -6,8 +6,8 @@ import type { KubeObject } from '#kube/object.ts';
 import { parsed } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { observeUser } from '#operator/controllers/user/observe.ts';
-import { keptUserNames } from '#operator/topology/settings.ts';
-import type { ObservedAcl, AdmittedUser } from '#operator/topology/settings.ts';
+import { keptUserNames } from '#control/topology/settings.ts';
+import type { ObservedAcl, AdmittedUser } from '#control/topology/settings.ts';
 
 /** @param kept the most recently stored settings */
 export async function observeAcl(

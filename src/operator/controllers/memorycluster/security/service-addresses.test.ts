@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { KubeObject } from '#kube/object.ts';
-import { createCa, issue } from '#operator/pki/certificate.ts';
-import { renewalReason } from '#operator/pki/inspect.ts';
+import { createCa, issue } from '#control/pki/certificate.ts';
+import { renewalReason } from '#control/pki/inspect.ts';
 import { type ServiceAddresses, serviceAddresses } from './service-addresses.ts';
 
 const MEMBERS = [

@@ -9,7 +9,7 @@ import {
   type Allocated,
   externalNames,
 } from '#operator/controllers/memorycluster/external/addresses.ts';
-import type { Member } from '#operator/topology/members.ts';
+import type { Member } from '#control/topology/members.ts';
 
 export interface ServiceAddresses {
   /** The IP addresses and external host names that a newly issued certificate gets. */

@@ -18,7 +18,7 @@ import type {
   SignerStep,
 } from '#operator/controllers/memorycluster/observed.ts';
 import { REFERENCED_SECRET_MS, secretText } from '#operator/controllers/secrets.ts';
-import { issue } from '#operator/pki/certificate.ts';
+import { issue } from '#control/pki/certificate.ts';
 import {
   expiryMs,
   inspect,
@@ -26,13 +26,13 @@ import {
   pairProblem,
   renewalReason,
   signerOf,
-} from '#operator/pki/inspect.ts';
-import { joinBundle, splitBundle, trustBundle, withoutBundle } from '#operator/pki/rotation.ts';
-import type { ClusterScope } from '#operator/resources/manifest.ts';
-import { CLIENT_TLS_VOLUME } from '#operator/resources/member.ts';
-import { servingSecret } from '#operator/resources/secrets.ts';
-import type { PemIdentity, ServingIdentity } from '#operator/resources/secrets.ts';
-import type { Member } from '#operator/topology/members.ts';
+} from '#control/pki/inspect.ts';
+import { joinBundle, splitBundle, trustBundle, withoutBundle } from '#control/pki/rotation.ts';
+import type { ClusterScope } from '#control/resources/manifest.ts';
+import { CLIENT_TLS_VOLUME } from '#control/resources/member.ts';
+import { servingSecret } from '#control/resources/secrets.ts';
+import type { PemIdentity, ServingIdentity } from '#control/resources/secrets.ts';
+import type { Member } from '#control/topology/members.ts';
 import { type Authority, pairOf } from './authorities.ts';
 import type { Issuers, IssuerState } from './issuer.ts';
 import type { ServingSubject } from './serving-names.ts';

@@ -2,8 +2,8 @@
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { servingNames } from '#api/names.ts';
 import type { ClusterDnsScope } from '#api/names.ts';
-import { splitNames } from '#operator/resources/certificate-names.ts';
-import type { Member } from '#operator/topology/members.ts';
+import { splitNames } from '#control/resources/certificate-names.ts';
+import type { Member } from '#control/topology/members.ts';
 import type { ServiceAddresses } from './service-addresses.ts';
 
 export interface ServingSubject {

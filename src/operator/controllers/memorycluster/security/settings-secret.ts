@@ -5,8 +5,8 @@
 import type { Settings } from '#clients/admin/wire.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { secretText } from '#operator/controllers/secrets.ts';
-import { ownedMetadata } from '#operator/resources/manifest.ts';
-import type { ClusterContext, Manifest } from '#operator/resources/manifest.ts';
+import { ownedMetadata } from '#control/resources/manifest.ts';
+import type { ClusterContext, Manifest } from '#control/resources/manifest.ts';
 
 const KEY = 'settings.json';
 

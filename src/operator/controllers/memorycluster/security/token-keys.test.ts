@@ -13,7 +13,7 @@ import { KubeClient } from '#kube/client.ts';
 import { fail, FakeApiServer } from '#kube/testing/fake-api-server.ts';
 import { TestIssuer } from '#protocol/auth/testing/issuer.ts';
 import type { Observed, ObservedTokenKeys } from '#operator/controllers/memorycluster/observed.ts';
-import { createCa, issue } from '#operator/pki/certificate.ts';
+import { createCa, issue } from '#control/pki/certificate.ts';
 import { TEST_AUDIENCE, TokenKeyReader, type TokenOptions } from './token-keys.ts';
 
 const [INTERNAL, EXTERNAL] = [new TestIssuer('ES256'), new TestIssuer('RS256')];

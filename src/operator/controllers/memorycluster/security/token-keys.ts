@@ -12,7 +12,7 @@ import { listAt, stringAt } from '#kube/object.ts';
 import { importKey } from '#protocol/auth/jwt.ts';
 import { TokenVerifier } from '#protocol/auth/token-verifier.ts';
 import type { ObservedTokenKeys } from '#operator/controllers/memorycluster/observed.ts';
-import { desiredUsers, hasTokenUser, type ObservedAcl } from '#operator/topology/settings.ts';
+import { desiredUsers, hasTokenUser, type ObservedAcl } from '#control/topology/settings.ts';
 import { DISCOVERY_PATH, discoverKeySet, downloadJson } from './issuer-keys.ts';
 
 /** The audience of the operator's test token. Neither the API server nor a member accepts it. */

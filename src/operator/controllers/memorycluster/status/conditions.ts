@@ -5,15 +5,15 @@
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import { truncatedList } from '#api/truncated-list.ts';
-import type { ArchiveHealth } from '#operator/topology/archive-status.ts';
-import { needsIntervention } from '#operator/topology/following/condition.ts';
-import type { FollowPlan } from '#operator/topology/following/plan.ts';
-import { describeForeign } from '#operator/topology/formation.ts';
-import type { ShardView } from '#operator/topology/shard.ts';
-import { isReshaping } from '#operator/topology/shard.ts';
-import { slotRangeText } from '#operator/topology/slots.ts';
-import { evaluateSpread } from '#operator/topology/zones.ts';
-import type { SpreadResult } from '#operator/topology/zones.ts';
+import type { ArchiveHealth } from '#control/topology/archive-status.ts';
+import { needsIntervention } from '#control/topology/following/condition.ts';
+import type { FollowPlan } from '#control/topology/following/plan.ts';
+import { describeForeign } from '#control/topology/formation.ts';
+import type { ShardView } from '#control/topology/shard.ts';
+import { isReshaping } from '#control/topology/shard.ts';
+import { slotRangeText } from '#control/topology/slots.ts';
+import { evaluateSpread } from '#control/topology/zones.ts';
+import type { SpreadResult } from '#control/topology/zones.ts';
 
 import { isWaiting } from '#operator/controllers/memorycluster/archive/waits.ts';
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';

@@ -1,7 +1,7 @@
 /** Separates faults from the unhealthy conditions that a requested operation or setting causes. Pure. */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { smallestStorageBytes } from '#operator/resources/memory.ts';
+import { smallestStorageBytes } from '#control/resources/memory.ts';
 
 const ORDINARY: ReadonlySet<string> = new Set([
   'Restoring',

@@ -8,7 +8,7 @@ import {
   serving,
   withMember,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
-import type { ObservedNode } from '#operator/topology/eligible-nodes.ts';
+import type { ObservedNode } from '#control/topology/eligible-nodes.ts';
 import { areNodesOutdated, nodesDown, outagesOf } from './outages.ts';
 
 const MEMBER = 'shop-0001-002';

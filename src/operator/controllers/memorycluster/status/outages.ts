@@ -5,7 +5,7 @@ import { truncatedList } from '#api/truncated-list.ts';
 import { listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ObservedMember, Outage } from '#operator/controllers/memorycluster/observed.ts';
-import type { ObservedNode } from '#operator/topology/eligible-nodes.ts';
+import type { ObservedNode } from '#control/topology/eligible-nodes.ts';
 
 type Nodes = ReadonlyMap<string, ObservedNode>;
 

@@ -7,8 +7,8 @@ import { HEARTBEAT_PORT, PEER_PORT } from '#api/names.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { describeLoss } from '#operator/controllers/memorycluster/membership/recovery.ts';
-import { leaderAmong } from '#operator/topology/membership.ts';
-import type { ShardView } from '#operator/topology/shard.ts';
+import { leaderAmong } from '#control/topology/membership.ts';
+import type { ShardView } from '#control/topology/shard.ts';
 
 type Intent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
 

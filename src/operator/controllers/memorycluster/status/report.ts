@@ -24,12 +24,12 @@ import { currentVolumeSizes } from '#operator/controllers/memorycluster/objects.
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
 import { pendingUpdates } from '#operator/controllers/memorycluster/rollout/pending-updates.ts';
-import { replicaSelector, selectorText, withoutEmpty } from '#operator/resources/manifest.ts';
-import { reachableFrom } from '#operator/resources/policies.ts';
-import { primaryHost } from '#operator/resources/services.ts';
-import { type Member, shardName } from '#operator/topology/members.ts';
-import type { ShardView } from '#operator/topology/shard.ts';
-import { isReshaping } from '#operator/topology/shard.ts';
+import { replicaSelector, selectorText, withoutEmpty } from '#control/resources/manifest.ts';
+import { reachableFrom } from '#control/resources/policies.ts';
+import { primaryHost } from '#control/resources/services.ts';
+import { type Member, shardName } from '#control/topology/members.ts';
+import type { ShardView } from '#control/topology/shard.ts';
+import { isReshaping } from '#control/topology/shard.ts';
 import { reportCertificates } from './certificates.ts';
 import { evaluateConditions, ready, unreadable } from './conditions.ts';
 import type { Findings } from './conditions.ts';

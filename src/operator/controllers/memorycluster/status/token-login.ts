@@ -1,7 +1,7 @@
 /** Computes the condition `TokenLoginReady`. Pure. */
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import { truncatedList } from '#api/truncated-list.ts';
-import { hasTokenUser, lacksSettings } from '#operator/topology/settings.ts';
+import { hasTokenUser, lacksSettings } from '#control/topology/settings.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ObservedTokenKeys } from '#operator/controllers/memorycluster/observed.ts';
 import type { SettingsPlan } from '#operator/controllers/memorycluster/membership/member-requests.ts';

@@ -1,14 +1,14 @@
 /**
  * Validates `storage.adoptClusterId`, with which a recreated cluster adopts the claims of a deleted cluster of the same
- * name. This check uses the claims' metadata and runs before anything is created. `#operator/topology/formation.ts`
+ * name. This check uses the claims' metadata and runs before anything is created. `#control/topology/formation.ts`
  * checks the content of the volumes. Pure.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { ANNOTATIONS, LABELS } from '#api/names.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import { memberCounts, parseMemberName, shardNumber } from '#operator/topology/members.ts';
-import type { Member } from '#operator/topology/members.ts';
+import { memberCounts, parseMemberName, shardNumber } from '#control/topology/members.ts';
+import type { Member } from '#control/topology/members.ts';
 
 /** Returns why `storage.adoptClusterId` is rejected, or null if it is acceptable. */
 export function adoptionProblem(

@@ -13,8 +13,8 @@ import {
 } from '#operator/controllers/memorycluster/membership/placement.ts';
 import type { ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
-import type { Member } from '#operator/topology/members.ts';
-import { usableZones } from '#operator/topology/zones.ts';
+import type { Member } from '#control/topology/members.ts';
+import { usableZones } from '#control/topology/zones.ts';
 
 interface GoneVolume {
   readonly member: string;

@@ -6,7 +6,7 @@
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { fieldAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import type { Manifest } from '#operator/resources/manifest.ts';
+import type { Manifest } from '#control/resources/manifest.ts';
 
 /** Kubernetes binds a claim, or hands it to a provisioner, within this time if it can. */
 const BINDING_MS = 10_000;

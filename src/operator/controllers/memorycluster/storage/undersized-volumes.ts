@@ -25,10 +25,10 @@ import { areHealthy } from '#operator/controllers/memorycluster/rollout/exclusio
 import type { OperationsPlan } from '#operator/controllers/memorycluster/rollout/requested-operations.ts';
 import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
 import type { EventInput } from '#operator/runtime/recorder.ts';
-import type { Member } from '#operator/topology/members.ts';
-import { nextRolloutStep } from '#operator/topology/rollout.ts';
-import { isReshaping } from '#operator/topology/shard.ts';
-import type { ShardView } from '#operator/topology/shard.ts';
+import type { Member } from '#control/topology/members.ts';
+import { nextRolloutStep } from '#control/topology/rollout.ts';
+import { isReshaping } from '#control/topology/shard.ts';
+import type { ShardView } from '#control/topology/shard.ts';
 import { allClaimsOf, clusterIdOf } from './adoption.ts';
 
 /** Part of the API server's error message. A new claim would not fix a rejection by a quota or a webhook. */

@@ -15,7 +15,7 @@ import type { Observed, ObservedMember } from '#operator/controllers/memoryclust
 import { plan, type Plan } from '#operator/controllers/memorycluster/plan.ts';
 import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
 import { secretText } from '#operator/controllers/secrets.ts';
-import { encoded, type PemIdentity } from '#operator/resources/secrets.ts';
+import { encoded, type PemIdentity } from '#control/resources/secrets.ts';
 import { envWithClient } from './context.ts';
 import { CLUSTER_ID, NOW, serving } from './observations.ts';
 

@@ -15,9 +15,9 @@ import type {
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
 import { memberResources } from '#operator/controllers/memorycluster/scheduling/pod-resources.ts';
-import { NOTHING_OBSERVED } from '#operator/topology/following/inputs.ts';
-import { clusterMembers } from '#operator/topology/members.ts';
-import type { Member } from '#operator/topology/members.ts';
+import { NOTHING_OBSERVED } from '#control/topology/following/inputs.ts';
+import { clusterMembers } from '#control/topology/members.ts';
+import type { Member } from '#control/topology/members.ts';
 
 export const NOW = '2026-01-01T00:00:00.000Z';
 export const CLUSTER_ID = '5f0c0000-0000-4000-8000-000000000001';

@@ -25,8 +25,8 @@ import {
   servingSecretName,
 } from '#api/names.ts';
 import type { Options } from '#protocol/config/options.ts';
-import type { Member } from '#operator/topology/members.ts';
-import type { ZoneSpread } from '#operator/topology/zones.ts';
+import type { Member } from '#control/topology/members.ts';
+import type { ZoneSpread } from '#control/topology/zones.ts';
 import { affinity } from './affinity.ts';
 import { contentHash } from './content-hash.ts';
 import { ENCRYPTION_KEY } from './encryption-key.ts';

@@ -10,7 +10,7 @@ import {
   servingSecretName,
 } from '#api/names.ts';
 import type { Json } from '#api/object.ts';
-import type { Member } from '#operator/topology/members.ts';
+import type { Member } from '#control/topology/members.ts';
 import type { ClusterContext, ClusterScope, Manifest } from './manifest.ts';
 import { memberLabels, ownedMetadata, shardLabels, withoutEmpty } from './manifest.ts';
 import { primaryHost } from './services.ts';

@@ -25,7 +25,7 @@ import {
 } from '#api/names.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import { isName } from '#api/schema/rules.ts';
-import { clusterMembers, shardName } from '#operator/topology/members.ts';
+import { clusterMembers, shardName } from '#control/topology/members.ts';
 import type { ClusterContext } from './manifest.ts';
 import { replicaSelector, selectorText } from './manifest.ts';
 import { disruptionBudget, networkPolicy, reachableFrom, serviceAccount } from './policies.ts';

@@ -7,7 +7,7 @@ import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { APP_NAME, LABELS, OPERATOR_NAME } from '#api/names.ts';
 import type { ClusterDnsScope } from '#api/names.ts';
 import type { OwnerReference } from '#api/object.ts';
-import type { Member } from '#operator/topology/members.ts';
+import type { Member } from '#control/topology/members.ts';
 
 /** A cluster's identity and spec. */
 export interface ClusterScope extends ClusterDnsScope {

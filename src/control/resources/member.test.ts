@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { API_VERSION } from '#api/kinds.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import { parseArguments } from '#protocol/config/arguments.ts';
-import type { Member } from '#operator/topology/members.ts';
+import type { Member } from '#control/topology/members.ts';
 import type { ClusterContext } from './manifest.ts';
 import { inputsHash, memberClaim, memberInputs, memberStatefulSet } from './member.ts';
 import type { MemberChoices } from './member.ts';

@@ -3,7 +3,7 @@
  * created where its first pod runs, and the data then stays in that zone permanently.
  */
 import { LABELS } from '#api/names.ts';
-import type { ZoneSpread } from '#operator/topology/zones.ts';
+import type { ZoneSpread } from '#control/topology/zones.ts';
 
 const ZONE = 'topology.kubernetes.io/zone';
 const HOST = 'kubernetes.io/hostname';

@@ -1,8 +1,8 @@
 /** Decides when the members and shards of a new following cluster may be created. */
 import type { FollowStatus } from '#api/follow/status.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
-import { commonInitialSnapshot } from '#operator/topology/formation.ts';
-import type { SeenMember } from '#operator/topology/shard.ts';
+import { commonInitialSnapshot } from '#control/topology/formation.ts';
+import type { SeenMember } from '#control/topology/shard.ts';
 import type { ReplicatorStatus } from '#protocol/replicator/status.ts';
 
 interface UnformedShard {

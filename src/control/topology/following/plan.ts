@@ -4,7 +4,7 @@
  * only after it was read back, so the caller may crash at any time.
  */
 import type { FollowStatus } from '#api/follow/status.ts';
-import type { ShardView } from '#operator/topology/shard.ts';
+import type { ShardView } from '#control/topology/shard.ts';
 import type { ReplicatorConfig, Stage } from '#protocol/replicator/config.ts';
 import { blockerOf } from './blockers.ts';
 import { type FollowCondition, followCondition } from './condition.ts';

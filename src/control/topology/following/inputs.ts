@@ -4,7 +4,7 @@ import type { FollowStatus } from '#api/follow/status.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { SplitCheck } from '#protocol/backup/archiver.ts';
-import type { ShardView } from '#operator/topology/shard.ts';
+import type { ShardView } from '#control/topology/shard.ts';
 import type { CutoverCheck, ReplicatorStatus } from '#protocol/replicator/status.ts';
 
 export interface ObservedFollowing {

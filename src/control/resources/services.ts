@@ -18,7 +18,7 @@ import {
   SENTINEL_PORT,
   serviceHost,
 } from '#api/names.ts';
-import type { Member } from '#operator/topology/members.ts';
+import type { Member } from '#control/topology/members.ts';
 import type { ClusterContext, Manifest } from './manifest.ts';
 import { clusterLabels, clusterSelector, memberLabels, ownedMetadata } from './manifest.ts';
 
