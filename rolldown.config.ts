@@ -50,12 +50,6 @@ const PROGRAMS = [
   'local/exit-with-parent',
 ];
 
-/**
- * Files that must run before a package is loaded. They need their own chunk, because code in a chunk runs after the
- * chunk's imports.
- */
-const BEFORE_PACKAGES = ['control/pki/reflection'];
-
 /** Only tests may build without the WebAssembly programs. A package or an image must contain them. */
 type WasmNeed = 'required' | 'optional';
 
@@ -149,7 +143,7 @@ export function buildsInto(dir: string, wasm: WasmNeed = 'required'): BuildOptio
   });
   return [
     {
-      ...of([...PROGRAMS, ...BEFORE_PACKAGES]),
+      ...of(PROGRAMS),
       output: { dir, cleanDir: true, chunkFileNames: 'shared/[name].js', comments: false },
       plugins: [plainFields, narrowText, assets(wasm)],
     },

@@ -5,11 +5,15 @@ import type { KubeObject } from '#kube/object.ts';
 import type { ClusterView } from '#management/model/cluster.ts';
 import { concerns } from '#management/model/events.ts';
 import { Redactor } from '#management/model/redact.ts';
-import type { ArchivedFile } from '#management/model/tar.ts';
 import { listEvents } from './events.ts';
 import { type Kube, tryRead } from './kube.ts';
 import { listMemberPods, metricsText } from './members.ts';
 import { inspectCluster } from './status.ts';
+
+interface ReportFile {
+  readonly path: string;
+  readonly text: string;
+}
 
 /** The kinds that are selected by the cluster label. */
 const LABELED_KINDS: readonly KindName[] = [
@@ -41,7 +45,7 @@ export async function collectReport(
   kube: Kube,
   cluster: KubeObject,
   formatStatus: (view: ClusterView) => string,
-): Promise<{ readonly files: readonly ArchivedFile[]; readonly hidden: readonly string[] }> {
+): Promise<{ readonly files: readonly ReportFile[]; readonly hidden: readonly string[] }> {
   const hidden: string[] = [];
   const { client, namespace } = kube;
   const { name } = cluster.metadata;
@@ -50,7 +54,7 @@ export async function collectReport(
     [];
   const secrets = await list('Secret');
   const redactor = redactorFor(secrets, name);
-  const files: ArchivedFile[] = [];
+  const files: ReportFile[] = [];
   const add = (path: string, text: string): void => {
     files.push({ path: `${name}-report/${path}`, text: redactor.text(text) });
   };

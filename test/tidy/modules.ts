@@ -128,6 +128,7 @@ export const MODULES: Record<string, Module> = {
       '#protocol/backup',
       'node:',
       'ioredis',
+      'tar-stream',
       'yaml',
     ],
   },
@@ -174,7 +175,7 @@ export const MODULES: Record<string, Module> = {
       'yaml',
     ],
   },
-  'src/control/pki': { pure: false, may: ['#base', 'node:', '@peculiar/x509'] },
+  'src/control/pki': { pure: false, may: ['#base', 'node:', '@peculiar/x509', 'reflect-metadata'] },
   'src/control/resources': {
     pure: true,
     may: [

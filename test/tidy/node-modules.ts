@@ -149,7 +149,7 @@ export const NODE_MODULES: Record<string, Module> = {
       '#storage/snapshot',
     ],
   },
-  'src/protocol/acl': { pure: true, may: ['#base'] },
+  'src/protocol/acl': { pure: true, may: ['#base', '@noble/hashes'] },
   'src/protocol/auth': { pure: false, may: ['#protocol/acl', 'node:', 'pino'] },
   'src/protocol/backup': { pure: true, may: ['#base'] },
   'src/protocol/config': { pure: true, may: [] },

@@ -1,12 +1,13 @@
 /** `holdfast report`: writes a support archive for a cluster, with secrets redacted. */
 import { writeFileSync } from 'node:fs';
+import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
+import { pack } from 'tar-stream';
 import { NO_STYLES } from '#cli/format/styles.ts';
 import { treeOf } from '#cli/format/tree.ts';
 import { KUBE_OPTIONS, oneCluster, wantsJson, withKube, writeJson } from '#cli/kube.ts';
 import type { Subcommand } from '#cli/subcommand.ts';
 import { findCluster } from '#management/kube.ts';
-import { archive } from '#management/model/tar.ts';
 import { size } from '#management/model/units.ts';
 import { collectReport } from '#management/report.ts';
 
@@ -38,7 +39,10 @@ export const report: Subcommand = {
         return `${tree.join('\n')}\n`;
       });
       const file = String(options['file'] ?? `${name}-report.tar.gz`);
-      const content = gzipSync(archive(files, Date.now() / 1000));
+      const archive = pack();
+      for (const { path, text } of files) archive.entry({ name: path, mode: 0o600 }, text);
+      archive.finalize();
+      const content = gzipSync(await buffer(archive));
       writeFileSync(file, content, { mode: 0o600 });
       if (asJson) writeJson({ file, files: files.map(({ path }) => path), hidden });
       else {

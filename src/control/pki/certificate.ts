@@ -4,7 +4,8 @@
  * used only here. The identity on peer and admin connections is the SAN URI from {@link memberUri} or
  * {@link operatorUri}, and code that verifies a chain must also check that URI.
  */
-import './reflection.ts';
+// @peculiar/x509 needs this polyfill when it loads.
+import 'reflect-metadata';
 import { randomBytes, webcrypto } from 'node:crypto';
 import {
   AuthorityKeyIdentifierExtension,

@@ -7,7 +7,7 @@ test('digests are those of node:crypto for every length around the block size', 
   const bytes = new Uint8Array(300).map((_, i) => (i * 37) & 0xff);
   for (let length = 0; length <= bytes.length; length++) {
     const expected = createHash('sha256').update(bytes.subarray(0, length)).digest('hex');
-    expect(sha256(bytes, 0, length)).toBe(expected);
+    expect(sha256(bytes.subarray(0, length))).toBe(expected);
   }
 });
 

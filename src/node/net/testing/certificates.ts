@@ -1,5 +1,6 @@
 /** Creates CAs and certificates for tests, and writes them in the layout of a mounted Kubernetes Secret. */
-import './reflection.ts';
+// @peculiar/x509 needs this polyfill when it loads.
+import 'reflect-metadata';
 import type { webcrypto } from 'node:crypto';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
