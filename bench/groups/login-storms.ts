@@ -5,7 +5,7 @@
 import { hash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { UserSetting } from '#clients/admin/wire.ts';
+import type { UserSetting } from '#protocol/admin/wire.ts';
 import type { LoginStorm } from '#bench/load/login-storm-process.ts';
 import { prepareLoginStorm, runLoad } from '#bench/load/run.ts';
 import { formatNumber, table } from '#bench/measure/markdown.ts';

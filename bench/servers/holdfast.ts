@@ -1,6 +1,6 @@
 /** Starts Holdfast for benchmarks: one shard in local mode, usually without a memory limit. */
 import { readFileSync } from 'node:fs';
-import type { TokenTrust, UserSetting } from '#clients/admin/wire.ts';
+import type { TokenTrust, UserSetting } from '#protocol/admin/wire.ts';
 import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
 import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';

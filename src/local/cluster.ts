@@ -13,7 +13,7 @@ import type {
   MemberStatus,
   Settings,
   UserSetting,
-} from '#clients/admin/wire.ts';
+} from '#protocol/admin/wire.ts';
 import type { ClusterAccess, ShardAccess } from '#protocol/backup/task.ts';
 import type { Options } from '#protocol/config/options.ts';
 import { type Member, shardNames } from '#control/topology/members.ts';

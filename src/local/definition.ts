@@ -3,7 +3,7 @@
  * digests, and the certificate of `spec.tls.secretName`. Problems that the operator reports as conditions (a missing
  * Secret, an unknown ACL) are errors here, before anything starts.
  */
-import type { UserSetting } from '#clients/admin/wire.ts';
+import type { UserSetting } from '#protocol/admin/wire.ts';
 import { OPEN_ACCESS } from '#api/acl.ts';
 import { inactiveFields } from '#api/inactive.ts';
 import type { MemoryCluster, User } from '#api/kinds.ts';

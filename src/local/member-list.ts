@@ -1,5 +1,5 @@
 /** Lists the shards and members of a local cluster: those that its manifest requests, and those that exist. */
-import type { MemberStatus } from '#clients/admin/wire.ts';
+import type { MemberStatus } from '#protocol/admin/wire.ts';
 import { type Member, memberCounts, shardMembers, withLeaving } from '#control/topology/members.ts';
 import {
   decideShards,

@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import type { NodeClient } from '#clients/admin/client.ts';
 import { NodeClientError } from '#clients/admin/errors.ts';
-import type { PeerHint, Settings, TokenTrust } from '#clients/admin/wire.ts';
+import type { PeerHint, Settings, TokenTrust } from '#protocol/admin/wire.ts';
 import { unreachable } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { effectiveParameters } from '#protocol/config/parameters.ts';

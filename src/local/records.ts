@@ -4,7 +4,7 @@
  */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { BootstrapRecord } from '#clients/admin/wire.ts';
+import type { BootstrapRecord } from '#protocol/admin/wire.ts';
 import { type Member, parseMemberName } from '#control/topology/members.ts';
 import type { ShardRecords } from '#control/topology/shards.ts';
 import { type ClusterFiles, createFile, readJson, type ShardMark } from './files.ts';

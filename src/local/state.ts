@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname } from 'node:path';
-import type { Settings } from '#clients/admin/wire.ts';
+import type { Settings } from '#protocol/admin/wire.ts';
 import type { BackupTask } from '#protocol/backup/task.ts';
 import type { Member } from '#control/topology/members.ts';
 import type { SlotAssignment } from '#control/topology/slot-assignment.ts';

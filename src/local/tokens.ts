@@ -12,7 +12,7 @@ import {
   verify,
 } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import type { TokenTrust } from '#clients/admin/wire.ts';
+import type { TokenTrust } from '#protocol/admin/wire.ts';
 import { tokenAudience } from '#api/names.ts';
 import { createFile, DamagedFileError, sharedFiles } from './files.ts';
 

@@ -1,6 +1,6 @@
 /** Tests the replacement of members that lost their disk, with the steps that the operator and local mode use. */
 import { expect, test } from 'vitest';
-import type { ArchiveDataRequest } from '#node/admin/handler.ts';
+import type { ArchiveDataRequest } from '#protocol/admin/wire.ts';
 import { MemberAdmin, type AdminNode } from '#node/admin/member-admin.ts';
 import { Directory } from '#node/shard/directory.ts';
 import type { Member } from '#node/shard/member.ts';

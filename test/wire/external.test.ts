@@ -7,7 +7,7 @@ import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { createSecureContext } from 'node:tls';
 import { Cluster, Redis } from 'ioredis';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { PeerHint } from '#clients/admin/wire.ts';
+import type { PeerHint } from '#protocol/admin/wire.ts';
 import type { LocalCluster } from '#local/cluster.ts';
 import { APP, clusterForTests } from './cluster.ts';
 import { RawClient } from './raw-client.ts';

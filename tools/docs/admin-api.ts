@@ -62,7 +62,7 @@ const BODIES = { none: 'none', json: 'JSON', octets: 'binary' };
 
 const INTRODUCTION = `Every member serves an HTTPS API on port 9443 (option \`admin-port\`). The operator uses it to form and change shards, and backup
 jobs use it to download and upload snapshots. It is an internal interface: manage clusters through the
-[custom resources](../reference/resources.md). The request and response types are in \`src/node/admin/handler.ts\`, and the client is in
+[custom resources](../reference/resources.md). The request and response types are in \`src/protocol/admin/wire.ts\`, and the client is in
 \`src/clients/admin\`.`;
 
 const AUTHORIZATION = `The API requires TLS 1.3 and a client certificate signed by the CA that the members use among themselves. A URI in the certificate's

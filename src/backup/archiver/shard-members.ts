@@ -1,7 +1,7 @@
 /** Connects to the members of one shard, and follows changes of their addresses and of the certificates. */
 import { createHash } from 'node:crypto';
 import type { NodeClient } from '#clients/admin/client.ts';
-import type { MemberStatus } from '#clients/admin/wire.ts';
+import type { MemberStatus } from '#protocol/admin/wire.ts';
 import type { ShardAccess } from '#protocol/backup/task.ts';
 import { clientsOf } from '#backup/job/members.ts';
 import { generationOf } from '#base/generation.ts';

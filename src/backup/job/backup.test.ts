@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { NodeClientError } from '#clients/admin/errors.ts';
-import type { MemberStatus, MigrationStatus } from '#clients/admin/wire.ts';
+import type { MemberStatus, MigrationStatus } from '#protocol/admin/wire.ts';
 import type { Manifest, SlotRange } from '#protocol/backup/manifest.ts';
 import type { BackupTask, Report } from '#protocol/backup/task.ts';
 import { openStore } from '#backup/store/open.ts';

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeClient } from '#clients/admin/client.ts';
 import { isUnreachable, NodeClientError } from '#clients/admin/errors.ts';
-import type { MemberStatus } from '#clients/admin/wire.ts';
+import type { MemberStatus } from '#protocol/admin/wire.ts';
 import type { SlotRange } from '#protocol/backup/manifest.ts';
 import type { ShardAccess } from '#protocol/backup/task.ts';
 import { ByteReader } from '#base/bytes.ts';

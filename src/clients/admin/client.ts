@@ -31,7 +31,7 @@ import type {
   SettingsResult,
   SlotSizes,
   SnapshotFile,
-} from './wire.ts';
+} from '#protocol/admin/wire.ts';
 
 /** The most bytes of a snapshot that one request transfers. Only a page of the log can be larger. */
 export const MAX_PIECE_BYTES = 4 << 20;

@@ -2,7 +2,7 @@
  * Checks whether the data fits into fewer shards or smaller members, and recommends a shard count, from the memory
  * usage that primaries report. The headroom covers concurrent writes and slots of uneven size. The functions are pure.
  */
-import type { MemberStatus } from '#clients/admin/wire.ts';
+import type { MemberStatus } from '#protocol/admin/wire.ts';
 
 type Fill = Pick<MemberStatus, 'memoryBytes' | 'maxmemoryBytes'>;
 

@@ -1,6 +1,6 @@
 /** Tests the formation decisions that the operator and local mode derive from the members' statuses. */
 import { expect, test } from 'vitest';
-import type { BootstrapRecord, MemberStatus } from '#clients/admin/wire.ts';
+import type { BootstrapRecord, MemberStatus } from '#protocol/admin/wire.ts';
 import {
   primaryOf,
   type SeenMember,

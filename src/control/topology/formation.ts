@@ -11,7 +11,7 @@
  *   loses every disk therefore does not silently start empty.
  * - Creating the record is the commit point; all earlier steps can be repeated.
  */
-import type { BootstrapRecord, MemberStatus } from '#clients/admin/wire.ts';
+import type { BootstrapRecord, MemberStatus } from '#protocol/admin/wire.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import { leaderAmong } from './membership.ts';
 import type { SeenMember, ShardInputs } from './shard.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { MemberStatus } from '#clients/admin/wire.ts';
+import type { MemberStatus } from '#protocol/admin/wire.ts';
 import { describeRemainder, planRecovery, remainderOf } from './recovery.ts';
 import type { SeenMember, ShardView } from './shard.ts';
 

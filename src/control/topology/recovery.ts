@@ -6,7 +6,7 @@
  * The request names the shard, the member and the last entry of that member's log, as reported here, so a wrong or
  * stale request matches no member.
  */
-import type { MemberStatus, RecoverRequest } from '#clients/admin/wire.ts';
+import type { MemberStatus, RecoverRequest } from '#protocol/admin/wire.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import { generationOf } from '#base/generation.ts';
 import { leaderAmong } from './membership.ts';

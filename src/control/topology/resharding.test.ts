@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { MemberStatus, MigrationStatus } from '#clients/admin/wire.ts';
+import type { MemberStatus, MigrationStatus } from '#protocol/admin/wire.ts';
 import { type MigratingShard, ownersOf, planResharding, unownedSlots } from './resharding.ts';
 
 const STILL: MigrationStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };

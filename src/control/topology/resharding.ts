@@ -3,7 +3,7 @@
  * Every reconcile recomputes the plan. The primaries run the migrations, so the caller may crash at any time. The
  * functions are pure.
  */
-import type { MigrationStatus } from '#clients/admin/wire.ts';
+import type { MigrationStatus } from '#protocol/admin/wire.ts';
 import { parseSlotRange, SLOT_COUNT } from '#base/slot.ts';
 import { balance, countSlots, type SlotTransfer, type Owner, slotsToMigrate } from './balance.ts';
 import type { SeenMember, ShardView } from './shard.ts';

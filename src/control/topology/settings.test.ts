@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Settings, UserSetting } from '#clients/admin/wire.ts';
+import type { Settings, UserSetting } from '#protocol/admin/wire.ts';
 import { type ObservedAcl, type AdmittedUser, decideSettings, keptUserNames } from './settings.ts';
 
 function setting(name: string, password = 'aa'): UserSetting {

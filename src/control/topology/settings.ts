@@ -3,7 +3,7 @@
  * increases. The caller stores them before it sends them to any shard, so every shard gets the same content for the
  * same revision, even if the operator is killed. The functions are pure, and both the operator and local mode use them.
  */
-import type { MemberStatus, Settings, TokenTrust, UserSetting } from '#clients/admin/wire.ts';
+import type { MemberStatus, Settings, TokenTrust, UserSetting } from '#protocol/admin/wire.ts';
 import type { ShardView } from './shard.ts';
 
 /** An existing User and its setting. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { BootstrapRecord, MemberStatus } from '#clients/admin/wire.ts';
+import type { BootstrapRecord, MemberStatus } from '#protocol/admin/wire.ts';
 import { clusterMembers, type Shape, shardNames } from './members.ts';
 import { decideClusterMode, decideShards, type ObservedShape } from './shard-count.ts';
 import { equalSlotRanges } from './slots.ts';

@@ -2,7 +2,7 @@
  * Builds the view of one shard from its members' statuses, including its next step. The functions are pure. The
  * operator and local mode both use them, and differ only in how they start and poll members.
  */
-import type { BootstrapRecord, MemberStatus } from '#clients/admin/wire.ts';
+import type { BootstrapRecord, MemberStatus } from '#protocol/admin/wire.ts';
 import { type FormationStep, nextFormationStep } from './formation.ts';
 import type { Member } from './members.ts';
 import {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { BootstrapRecord } from '#clients/admin/wire.ts';
+import type { BootstrapRecord } from '#protocol/admin/wire.ts';
 import { planShards, type ShardRecords } from './shards.ts';
 import { equalSlotRanges, type SlotRange } from './slots.ts';
 

@@ -6,7 +6,7 @@
  * of a removed shard is not reused, because its bootstrap record is kept. Only a cluster that adopts volumes has lost
  * those records.
  */
-import type { BootstrapRecord } from '#clients/admin/wire.ts';
+import type { BootstrapRecord } from '#protocol/admin/wire.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { countSlots } from './balance.ts';
 import { shardName, shardNames, shardNumber } from './members.ts';

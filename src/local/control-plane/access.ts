@@ -1,5 +1,5 @@
 /** Reconciles Users and ACLs with the operator's planners, and resolves the users of a cluster. */
-import type { Settings } from '#clients/admin/wire.ts';
+import type { Settings } from '#protocol/admin/wire.ts';
 import { OPEN_ACCESS } from '#api/acl.ts';
 import type { User } from '#api/kinds.ts';
 import { ANNOTATIONS, MANAGED_BY_GATEWAY } from '#api/names.ts';

@@ -6,7 +6,7 @@
  * - While a backup runs, only users and parameters change, so that no slot migrates and no member stops.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { UserSetting } from '#clients/admin/wire.ts';
+import type { UserSetting } from '#protocol/admin/wire.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { errorCode, errorMessage } from '#kube/errors.ts';

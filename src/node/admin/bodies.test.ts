@@ -23,7 +23,22 @@ test('missing or unusable token keys do not block a change of users', () => {
 test('a token user that could log in on an older member is refused', () => {
   for (const password of [{ noPassword: true }, { passwordSha256: ['0'.repeat(64)] }]) {
     expect(settingsBody({ ...SETTINGS, users: [{ ...USER, ...password }] })).toEqual({
-      problems: ['user pod has tokenSubjects and must accept no password'],
+      problems: ['users[0] has tokenSubjects and must accept no password'],
     });
   }
+});
+
+test('a null field counts as absent, and an unknown field is dropped', () => {
+  const body = { ...SETTINGS, tokenTrust: null, users: [{ ...USER, uid: null, newer: 1 }] };
+  expect(settingsBody(body)).toStrictEqual({ value: SETTINGS });
+});
+
+test('every wrong field is reported with its path', () => {
+  expect(settingsBody({ users: [USER, { ...USER, on: 1 }], parameters: [] })).toEqual({
+    problems: [
+      'revision is required',
+      'users[1].on must be true or false',
+      'parameters must be an object of at most 100 strings',
+    ],
+  });
 });

@@ -9,28 +9,30 @@ import type { Member } from '#node/shard/member.ts';
 import type { FeedLog } from '#node/shard/ports.ts';
 import type { RecoveryRefusal } from '#node/shard/replication/generations.ts';
 import type {
-  AdminHandler,
-  Answer,
   BootstrapRecord,
   FollowerStatus,
-  FollowingRequest,
   SwitchoverRequest,
   HeldInitialSnapshot,
-  LogRequest,
   MembershipRequest,
-  MemberStatus,
   MigrationRequest,
   PeerHint,
-  Piece,
   RecoverRequest,
-  Refusal,
   InitialSnapshot,
   InitialSnapshotCheck,
   ArchiveDataRequest,
-  SettingsRequest,
+  Settings as SettingsRequest,
   SlotSizes,
-  SlotSizesProgress,
   SnapshotFile,
+} from '#protocol/admin/wire.ts';
+import type {
+  AdminHandler,
+  Answer,
+  FollowingRequest,
+  LogRequest,
+  MemberStatus,
+  Piece,
+  Refusal,
+  SlotSizesProgress,
 } from './handler.ts';
 import { answerFollowing } from './following.ts';
 import { readLogPage } from './log-page.ts';

@@ -5,7 +5,8 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Member } from '#node/shard/member.ts';
-import type { SlotSizes, SlotSizesProgress } from './handler.ts';
+import type { SlotSizes } from '#protocol/admin/wire.ts';
+import type { SlotSizesProgress } from './handler.ts';
 
 /** A step takes about half a millisecond and is followed by a pause `REST` times as long. */
 const KEYS_IN_A_STEP = 2000;

@@ -8,6 +8,7 @@
  * its target.
  */
 import { generationOf } from '#base/generation.ts';
+import type { MigrationStatus } from '#protocol/admin/wire.ts';
 import { encodeMigrationEntry, type Span } from '#protocol/slots/entries.ts';
 import { decodeFrame } from './frames.ts';
 import type { MigrationHost } from './host.ts';
@@ -30,23 +31,6 @@ export interface Goal {
   readonly shard: string;
   /** Inclusive ranges. */
   readonly slots: readonly (readonly [number, number])[];
-}
-
-/** The migration status that the admin API returns. */
-export interface MigrationStatus {
-  /** The number of slots in the goal that this shard still owns. */
-  readonly slotsToGo: number;
-  /** The slice being exported and its progress. */
-  readonly moving: {
-    readonly slots: readonly [number, number];
-    readonly to: string;
-    readonly keys: number;
-    readonly bytes: number;
-    readonly state: 'copying' | 'deciding';
-  } | null;
-  /** The number of slots being imported. */
-  readonly importing: number;
-  readonly lastFailure: { readonly reason: string; readonly agoMs: number } | null;
 }
 
 /** The delivery state of a decision that the target must acknowledge. */

@@ -7,7 +7,7 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { Logger } from 'pino';
-import type { ExternalHint, ExternalStatus } from '#node/admin/handler.ts';
+import type { ExternalHint, ExternalStatus } from '#protocol/admin/wire.ts';
 import type { ClientListener } from '#node/net/clients.ts';
 import type { TlsFiles } from '#node/net/tls-files.ts';
 import { EXTERNAL_LISTENER } from '#node/session/connection/connection.ts';

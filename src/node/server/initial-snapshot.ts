@@ -11,13 +11,12 @@
 import { setImmediate as turn, setTimeout as delay } from 'node:timers/promises';
 import { invariant } from '#base/invariant.ts';
 import type {
-  Answer,
   BootstrapRecord,
   HeldInitialSnapshot,
-  Refusal,
   InitialSnapshot,
   InitialSnapshotCheck,
-} from '#node/admin/handler.ts';
+} from '#protocol/admin/wire.ts';
+import type { Answer, Refusal } from '#node/admin/handler.ts';
 import type { InitialSnapshotStore } from '#node/admin/member-admin.ts';
 import { countTransientBytes } from '#service/gc/collect.ts';
 import {

@@ -12,7 +12,7 @@ import { InvariantError } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
 import { AdminServer } from '#node/admin/admin.ts';
 import { logMemberEvents } from '#node/admin/event-log.ts';
-import type { BootstrapRecord, PeerHint } from '#node/admin/handler.ts';
+import type { BootstrapRecord, PeerHint } from '#protocol/admin/wire.ts';
 import { MemberAdmin, type AdminNode, roleOf } from '#node/admin/member-admin.ts';
 import type { MetricsSample } from '#monitoring/metrics/metrics.ts';
 import { sampleOf } from '#node/admin/metrics/sample.ts';

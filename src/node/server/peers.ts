@@ -7,7 +7,7 @@ import type { Logger } from 'pino';
 import { unreachable } from '#base/invariant.ts';
 import { type LinksDown, NO_LINKS_DOWN, OFFLINE_TIMEOUTS } from '#node/cluster/links-down.ts';
 import { Prng } from '#base/prng.ts';
-import type { BootstrapRecord, PeerHint } from '#node/admin/handler.ts';
+import type { BootstrapRecord, PeerHint } from '#protocol/admin/wire.ts';
 import { type Endpoint, endpointOf } from '#protocol/slots/descriptor.ts';
 import { Gossip } from '#node/cluster/gossip.ts';
 import { SlotMap } from '#node/cluster/slot-map.ts';

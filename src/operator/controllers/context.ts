@@ -1,5 +1,5 @@
 /** Defines the context that all controllers share: the API client, the caches, the metrics and the work queues. */
-import type { UserSetting } from '#clients/admin/wire.ts';
+import type { UserSetting } from '#protocol/admin/wire.ts';
 import type { Kind, ResourceOf } from '#api/kinds.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import type { Parsed } from '#api/schema/parse.ts';

@@ -1,5 +1,5 @@
 /** Uploads the initial snapshots of a following cluster. They hold all data of the source and the first positions. */
-import type { MemberStatus } from '#clients/admin/wire.ts';
+import type { MemberStatus } from '#protocol/admin/wire.ts';
 import type { SlotRange } from '#protocol/backup/manifest.ts';
 import type { ClusterAccess, InitialSnapshotResult, ShardAccess } from '#protocol/backup/task.ts';
 import { clientsOf } from '#backup/job/members.ts';

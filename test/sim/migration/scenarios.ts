@@ -2,7 +2,7 @@
  * Scripted fault sequences for slot migration. Each is a short schedule that targets one rule and that random faults
  * would rarely produce. No other fault is injected meanwhile, and all members are running and connected at the end.
  */
-import type { BootstrapRecord } from '#clients/admin/wire.ts';
+import type { BootstrapRecord } from '#protocol/admin/wire.ts';
 import { invariant } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { planShards } from '#control/topology/shards.ts';

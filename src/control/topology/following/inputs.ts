@@ -1,11 +1,11 @@
 /** Defines the inputs of the state machine of a following cluster, and the queries that its parts share. */
-import type { FollowingState } from '#clients/admin/wire.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { SplitCheck } from '#protocol/backup/archiver.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import type { CutoverCheck, ReplicatorStatus } from '#protocol/replicator/status.ts';
+import type { FollowingState } from '#storage/following/state.ts';
 
 export interface ObservedFollowing {
   /** null if the cluster's replicator does not respond. */

@@ -1,9 +1,9 @@
 /** Adds the findings, progress and positions to `status.follow`, within the limits of its schema. */
-import type { FollowingState } from '#clients/admin/wire.ts';
 import { describeSource } from '#api/follow/spec.ts';
 import { FOLLOW_LIMITS } from '#api/follow/status.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
 import type { Problem, ReplicatorStatus, StreamStatus } from '#protocol/replicator/status.ts';
+import type { FollowingState } from '#storage/following/state.ts';
 import { hasAllStates, replicatorOf, statesOf } from './inputs.ts';
 import type { FollowInputs } from './inputs.ts';
 import { isSeeding } from './seeding.ts';

@@ -1,9 +1,9 @@
 /** Prepares and records the archiver's check that the other cluster of a switchover is not writable too. */
-import type { FollowingState } from '#clients/admin/wire.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import { switchoverToken } from '#protocol/backup/names.ts';
 import type { SwitchoverState } from '#protocol/replicator/switchover.ts';
+import type { FollowingState } from '#storage/following/state.ts';
 import type { FollowInputs } from './inputs.ts';
 import { clipped } from './report.ts';
 

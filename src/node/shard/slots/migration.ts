@@ -8,7 +8,8 @@ import { encodeMigrationEntry } from '#protocol/slots/entries.ts';
 import { encodeFrame, type MigrationFrame } from '#node/migration/frames.ts';
 import type { MigrationHost } from '#node/migration/host.ts';
 import { Ledger } from '#protocol/slots/ledger.ts';
-import { Migrations, type MigrationStatus } from '#node/migration/migrations.ts';
+import { Migrations } from '#node/migration/migrations.ts';
+import type { MigrationStatus } from '#protocol/admin/wire.ts';
 import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberOptions, MemberPorts } from '#node/shard/options.ts';
@@ -44,8 +45,6 @@ interface MigratingMember
     | 'search'
   >;
 }
-
-export type { MigrationStatus } from '#node/migration/migrations.ts';
 
 const NO_LIBRARIES = new Uint8Array(0);
 /** The format level that slot migration entries require. */

@@ -10,7 +10,7 @@ import type {
   RecoverRequest,
   ArchiveDataRequest,
   Settings,
-} from '#clients/admin/wire.ts';
+} from '#protocol/admin/wire.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Repair } from '#operator/controllers/backup-job/job-state.ts';
 import type { ArchiverRequest } from '#control/resources/archiver.ts';

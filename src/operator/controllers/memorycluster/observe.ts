@@ -2,7 +2,7 @@
  * Collects the observed state of a MemoryCluster: cached objects, Secrets, zones, users and each member's status. It
  * only reads. A member that does not respond is recorded as such and is not an error.
  */
-import type { BootstrapRecord } from '#clients/admin/wire.ts';
+import type { BootstrapRecord } from '#protocol/admin/wire.ts';
 import { withDefaultLocation } from '#api/default-location.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';

@@ -2,7 +2,7 @@
  * Defines the observed state of a MemoryCluster at one moment, as plain values. observe.ts collects this state, and
  * plan() decides from it.
  */
-import type { BootstrapRecord, MemberStatus, Settings, TokenTrust } from '#clients/admin/wire.ts';
+import type { BootstrapRecord, MemberStatus, Settings, TokenTrust } from '#protocol/admin/wire.ts';
 import type { BackupLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';

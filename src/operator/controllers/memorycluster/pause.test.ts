@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { MigrationStatus } from '#clients/admin/wire.ts';
+import type { MigrationStatus } from '#protocol/admin/wire.ts';
 import type { SlotTransfer } from '#control/topology/balance.ts';
 import type { Observed, SnapshotSummary } from './observed.ts';
 import { plan } from './plan.ts';

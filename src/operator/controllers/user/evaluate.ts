@@ -2,7 +2,7 @@
  * Validates a User and converts it to the setting that members apply. The result is used for the User's status and for
  * the settings of every cluster that has the user. Pure: it receives only password digests.
  */
-import type { UserSetting } from '#clients/admin/wire.ts';
+import type { UserSetting } from '#protocol/admin/wire.ts';
 import type { USER_CONDITIONS } from '#api/conditions/access.ts';
 import type { ConditionIntent } from '#api/conditions/conditions.ts';
 import type { User } from '#api/kinds.ts';

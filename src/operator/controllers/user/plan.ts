@@ -1,5 +1,5 @@
 /** Computes the status and Events of a User from its evaluation result. Pure. */
-import type { UserSetting } from '#clients/admin/wire.ts';
+import type { UserSetting } from '#protocol/admin/wire.ts';
 import type { USER_CONDITIONS } from '#api/conditions/access.ts';
 import { mergeConditions } from '#api/conditions/conditions.ts';
 import { truncatedList } from '#api/truncated-list.ts';

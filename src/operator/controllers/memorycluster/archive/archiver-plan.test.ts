@@ -1,6 +1,6 @@
 /** Tests the plans of an archived cluster: its archiver, its status, and the steps that wait for the archive. */
 import { expect, test } from 'vitest';
-import type { MemberStatus } from '#clients/admin/wire.ts';
+import type { MemberStatus } from '#protocol/admin/wire.ts';
 import { ANNOTATIONS, FINALIZERS } from '#api/names.ts';
 import type { ShardArchiveStatus } from '#protocol/backup/archiver.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';

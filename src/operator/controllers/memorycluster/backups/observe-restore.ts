@@ -1,5 +1,5 @@
 /** Observes the backup that a new cluster is restored from, and the backup job that restores it. */
-import type { BootstrapRecord } from '#clients/admin/wire.ts';
+import type { BootstrapRecord } from '#protocol/admin/wire.ts';
 import { hasLocation } from '#api/backups.ts';
 import { withDefaultLocation } from '#api/default-location.ts';
 import type { MemoryCluster } from '#api/kinds.ts';

@@ -2,7 +2,7 @@
  * Tests restoring a new cluster from a backup: the backup job's task, and that partly restored data is never served.
  */
 import { expect, test } from 'vitest';
-import type { InitialSnapshot } from '#clients/admin/wire.ts';
+import type { InitialSnapshot } from '#protocol/admin/wire.ts';
 import type {
   BackupJobState,
   ObservedBackupJob,

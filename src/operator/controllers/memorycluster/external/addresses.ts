@@ -5,7 +5,7 @@
  * Invariants: a new host is advertised only after the member presents a certificate for it. Until then, the previous
  * address stays advertised and in the certificate, if its port still belongs to the Service. Pure.
  */
-import type { ExternalAddress, ExternalHint } from '#clients/admin/wire.ts';
+import type { ExternalAddress, ExternalHint } from '#protocol/admin/wire.ts';
 import { type ExternalSpec, isProtected } from '#api/external.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { externalPort, externalServiceName } from '#api/names.ts';

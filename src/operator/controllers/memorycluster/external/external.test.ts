@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ExternalHint } from '#clients/admin/wire.ts';
+import type { ExternalHint } from '#protocol/admin/wire.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import { fieldAt, type KubeObject } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';

@@ -1,5 +1,5 @@
 /** Reports the state of `spec.external`: the condition `ExternalReady` and the endpoints. Pure. */
-import type { ExternalAddress } from '#clients/admin/wire.ts';
+import type { ExternalAddress } from '#protocol/admin/wire.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent, ReasonOf } from '#api/conditions/conditions.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { externalServiceName } from '#api/names.ts';

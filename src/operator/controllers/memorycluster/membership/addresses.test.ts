@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { PeerHint } from '#clients/admin/wire.ts';
-import type { MemberStatus } from '#clients/admin/wire.ts';
+import type { PeerHint } from '#protocol/admin/wire.ts';
+import type { MemberStatus } from '#protocol/admin/wire.ts';
 import { viewCluster } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';

@@ -1,7 +1,7 @@
 /**
  * Plans the requests that send members their shard's bootstrap record, their peers' addresses and the settings. Pure.
  */
-import type { PeerHint, Settings } from '#clients/admin/wire.ts';
+import type { PeerHint, Settings } from '#protocol/admin/wire.ts';
 import { memberHost, PEER_PORT, tokenAudience } from '#api/names.ts';
 import type { Json } from '#api/object.ts';
 import { effectiveParameters } from '#protocol/config/parameters.ts';

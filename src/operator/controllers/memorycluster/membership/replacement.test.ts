@@ -2,7 +2,7 @@
  * Tests the replacement of a member's lost disk: the plan at each step, and that a crash between any two steps is safe.
  */
 import { expect, test } from 'vitest';
-import type { MemberStatus } from '#clients/admin/wire.ts';
+import type { MemberStatus } from '#protocol/admin/wire.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { numberAt } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';

@@ -1,6 +1,6 @@
 /** Tests adding and removing replicas and log members: the actions, disruption budget and status at each step. */
 import { expect, test } from 'vitest';
-import type { MemberStatus } from '#clients/admin/wire.ts';
+import type { MemberStatus } from '#protocol/admin/wire.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { ANNOTATIONS } from '#api/names.ts';
 import { numberAt, stringAt } from '#kube/object.ts';

@@ -1,6 +1,6 @@
 /** Tests adding and removing shards, with a model of the members that executes the plan of each reconcile. */
 import { expect, test } from 'vitest';
-import type { BootstrapRecord, MemberStatus, MigrationStatus } from '#clients/admin/wire.ts';
+import type { BootstrapRecord, MemberStatus, MigrationStatus } from '#protocol/admin/wire.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { ANNOTATIONS, LABELS } from '#api/names.ts';
 import { invariant } from '#base/invariant.ts';

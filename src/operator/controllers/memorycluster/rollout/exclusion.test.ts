@@ -1,6 +1,6 @@
 /** Tests that restarts of healthy members and slot migrations never overlap, and that neither waits forever. */
 import { expect, test } from 'vitest';
-import type { MigrationStatus } from '#clients/admin/wire.ts';
+import type { MigrationStatus } from '#protocol/admin/wire.ts';
 import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
   changed,

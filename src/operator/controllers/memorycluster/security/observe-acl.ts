@@ -1,5 +1,5 @@
 /** Observes the users of a cluster's ACL, from the caches and the users' Secrets. */
-import type { Settings } from '#clients/admin/wire.ts';
+import type { Settings } from '#protocol/admin/wire.ts';
 import { OPEN_ACCESS } from '#api/acl.ts';
 import { isNotFound } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';

@@ -2,7 +2,7 @@
  * Stores a cluster's current settings (users and parameters) in the Secret `<cluster>-settings`. It is a Secret because
  * it contains password digests. Losing it is harmless: the next revision starts above the one that the members report.
  */
-import type { Settings } from '#clients/admin/wire.ts';
+import type { Settings } from '#protocol/admin/wire.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { secretText } from '#operator/controllers/secrets.ts';
 import { ownedMetadata } from '#control/resources/manifest.ts';

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setDefaultCACertificates } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Settings } from '#clients/admin/wire.ts';
+import type { Settings } from '#protocol/admin/wire.ts';
 import { KubeClient } from '#kube/client.ts';
 import { fail, FakeApiServer } from '#kube/testing/fake-api-server.ts';
 import { TestIssuer } from '#protocol/auth/testing/issuer.ts';

@@ -5,7 +5,7 @@
  * them causes a new settings revision.
  */
 import { readFile } from 'node:fs/promises';
-import type { Settings, TokenTrust } from '#clients/admin/wire.ts';
+import type { Settings, TokenTrust } from '#protocol/admin/wire.ts';
 import type { KubeClient } from '#kube/client.ts';
 import { errorMessage } from '#kube/errors.ts';
 import { listAt, stringAt } from '#kube/object.ts';

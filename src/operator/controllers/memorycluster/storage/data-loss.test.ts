@@ -1,6 +1,6 @@
 /** Tests the loss of all volumes of a shard: the operator reports it and does not form the shard again by itself. */
 import { expect, test } from 'vitest';
-import type { MemberStatus } from '#clients/admin/wire.ts';
+import type { MemberStatus } from '#protocol/admin/wire.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {

@@ -1,9 +1,9 @@
 /** Simulates a following cluster of two shards across reconciles, for tests. */
-import type { FollowingState } from '#clients/admin/wire.ts';
 import type { SplitCheck } from '#protocol/backup/archiver.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
 import type { CutoverResult, ReplicatorStatus } from '#protocol/replicator/status.ts';
+import type { FollowingState } from '#storage/following/state.ts';
 import { after, archived, ARCHIVED_SPEC, NOW_MS } from './archived.ts';
 import { changed, CLUSTER_ID, created, serving } from './observations.ts';
 

@@ -1,5 +1,5 @@
 /** Builds observed states for tests: a cluster at each stage of its life, and helpers that change one aspect of it. */
-import type { BootstrapRecord, MemberStatus, Settings } from '#clients/admin/wire.ts';
+import type { BootstrapRecord, MemberStatus, Settings } from '#protocol/admin/wire.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { ANNOTATIONS, LABELS } from '#api/names.ts';
 import { parseManifest } from '#api/schema/parse.ts';

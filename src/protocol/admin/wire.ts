@@ -1,10 +1,10 @@
 /**
- * Request and response types of a member's admin API (mTLS, port 9443, JSON). The server side is `#node/admin`. The two
- * share no code, because the operator must work with node versions N and N−1: new fields are optional here, and unknown
- * fields are ignored.
+ * Request and response types of a member's admin API (mTLS, port 9443, JSON). The operator must work with the members
+ * of the previous release, so a new field is optional here, and both sides ignore unknown fields.
  */
+import type { TokenTrust } from '#protocol/acl/login.ts';
 
-export type { FollowingState } from '#storage/following/state.ts';
+export type { TokenTrust };
 
 /** First and last slot, inclusive. */
 export type SlotRange = readonly [number, number];
@@ -211,16 +211,6 @@ export interface UserSetting {
   readonly tokenSubjects?: readonly string[];
   /** UID of the source User object. If it changes, members close the user's connections. */
   readonly uid?: string;
-}
-
-/** The public values with which members verify login tokens. */
-export interface TokenTrust {
-  readonly issuer: string;
-  readonly audience: string;
-  /** The cluster's name, which is the host in a presigned token. */
-  readonly clusterName: string;
-  /** The issuer's public keys as JSON Web Keys. */
-  readonly keys: readonly Readonly<Record<string, string>>[];
 }
 
 /** PUT /v1/settings: becomes an entry of the shard's log. */
