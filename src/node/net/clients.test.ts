@@ -338,6 +338,26 @@ describe.each([
     expect(listener.stats.open).toBe(0);
   });
 
+  test('a slow client receives all its last bytes, even if that takes longer than the close timeout', async () => {
+    const echo = new Echo();
+    const { port } = await start(echo, { closeTimeoutMs: 1000 });
+    const socket = await dial(port);
+    socket.pause();
+    await echo.until(() => echo.opened.length === 1);
+    const length = 32 * 1024 * 1024;
+    send(echo.opened[0], 'x'.repeat(length));
+    echo.opened[0].close();
+    const startedMs = performance.now();
+    let received = 0;
+    for await (const chunk of socket as AsyncIterable<Buffer>) {
+      received += chunk.length;
+      // The whole transfer takes at least 1.6 s.
+      const aheadMs = received / 20_000 - (performance.now() - startedMs);
+      if (aheadMs > 0) await new Promise((resolve) => setTimeout(resolve, aheadMs));
+    }
+    expect(received).toBe(length);
+  });
+
   test('destroy closes immediately despite unsent output; a client reset is not an error', async () => {
     const echo = new Echo();
     const { port } = await start(echo);

@@ -14,6 +14,7 @@
 import type { AcceptedSocket, Transport } from '#node/io/transport.ts';
 import type { ClientAuth } from '#node/net/client-streams.ts';
 import type { SocketThreads, TakenClient } from '#node/net/clients.ts';
+import { CLOSE_STALL_MS } from '#node/net/connection.ts';
 import type { TlsFiles } from '#node/net/tls-files.ts';
 import { IoThread } from './io-thread.ts';
 
@@ -29,7 +30,7 @@ export interface IoThreadPoolOptions {
   readonly clientAuth: ClientAuth;
   /** Longest TLS handshake. Default 10000. */
   readonly handshakeTimeoutMs?: number;
-  /** The same as the listener's `closeTimeoutMs`. Default 10000. */
+  /** The same as the listener's `closeTimeoutMs`. */
   readonly closeTimeoutMs?: number;
   readonly onDied: (reason: string) => void;
 }
@@ -111,7 +112,12 @@ export class IoThreadPool implements SocketThreads {
   }
 
   #start(): void {
-    const { tls, clientAuth, handshakeTimeoutMs = 10_000, closeTimeoutMs = 10_000 } = this.#options;
+    const {
+      tls,
+      clientAuth,
+      handshakeTimeoutMs = 10_000,
+      closeTimeoutMs = CLOSE_STALL_MS,
+    } = this.#options;
     const ioThread = new IoThread({
       transport: this.#options.transport,
       tls: tls?.current ?? null,
