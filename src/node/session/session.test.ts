@@ -127,16 +127,31 @@ test('W9: an overloaded host stops input, and buffered commands run later', () =
   expect(client.connection.paused).toBe(false);
 });
 
-test('W9: a client that does not read its replies is not read from', () => {
+test('W9: a client that does not read its replies runs no commands, and its input is bounded', () => {
   const host = new TestHost();
+  host.limits = { ...host.limits, queryBufferBytes: 1_000_000 };
   const client = host.connect();
   client.connection.bufferedBytes = host.limits.pendingReplyBytes + 1;
-  expect(client.send('ping')).toBe('');
-  expect(client.connection.paused).toBe(true);
+  for (let sent = 1; sent <= 5; sent++) {
+    expect(client.send('set', 'k', 'x'.repeat(110_000))).toBe('');
+    expect(client.connection.paused).toBe(sent === 5);
+  }
   client.connection.bufferedBytes = 0;
   client.session.drained();
-  expect(client.connection.take()).toBe('+PONG\r\n');
+  expect(client.connection.take()).toBe('+OK\r\n'.repeat(5));
   expect(client.connection.paused).toBe(false);
+});
+
+test('a blocked client is read further, so that its disconnect is seen, unless client memory is low', () => {
+  const host = new TestHost();
+  host.limits = { ...host.limits, queryBufferBytes: 8_000_000 };
+  const client = host.connect();
+  client.send('blpop', 'list', '0');
+  client.send('echo', 'x'.repeat(2_000_000));
+  expect(client.connection.paused).toBe(false);
+  host.clientMemory.isTight = true;
+  client.send('ping');
+  expect(client.connection.paused).toBe(true);
 });
 
 test('W9: too many pending reply bytes stop input until they are sent', () => {

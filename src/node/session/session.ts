@@ -97,7 +97,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   ) {
     super(connection, host);
     this.memory = host.clientMemory.open(this, fixedBytes);
-    this.input = new Input(connection);
+    this.input = new Input(connection, host.clientMemory);
     this.#decoder = this.input.decoder;
     this.authChanged();
   }
@@ -114,7 +114,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
       this.#consume();
       return;
     }
-    if (this.blocked || this.held) this.input.wait();
+    if (this.blocked || this.held || this.#waitsForReader) this.input.wait();
     else this.input.stop();
     this.memory.update();
   }
@@ -153,6 +153,8 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
       this.#end();
     } else if (this.input.stopped && !this.#consuming && !this.#mustStop()) {
       if (!this.#waitsForHost && !this.blocked) this.host.resumeLater(this);
+    } else if (this.input.paused && !this.#consuming && this.#waitsForReader) {
+      this.input.wait();
     }
   }
 
@@ -426,6 +428,11 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   /** The host has not resumed the parked command yet. */
   get #waitsForHost(): boolean {
     return this.#parkedEntry !== null && !this.#parkedIsDue;
+  }
+
+  /** No command runs until the client reads its replies. */
+  get #waitsForReader(): boolean {
+    return !this.parked && this.connection.bufferedBytes > this.#maxUnsentBytes;
   }
 
   #mustStop(): boolean {

@@ -63,12 +63,13 @@ test('a blocked connection is paused only if it sends a lot of data, and is remo
   client.send('wait', 1, 0);
   client.send('echo', 'x'.repeat(1000));
   expect(client.connection.paused).toBe(false);
-  client.send('echo', 'x'.repeat(70_000));
+  const large = host.limits.queryBufferBytes / 2;
+  client.send('echo', 'x'.repeat(large));
   expect(client.connection.paused).toBe(true);
   host.wake(1);
   for (const session of host.later) session.resume();
   expect(client.connection.paused).toBe(false);
-  expect(client.connection.take().length).toBeGreaterThan(71_000);
+  expect(client.connection.take().length).toBeGreaterThan(large + 1000);
   client.send('wait', 2, 0);
   client.session.closed();
   expect(host.blocked.size).toBe(0);

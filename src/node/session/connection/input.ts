@@ -4,10 +4,11 @@
  */
 import { DEFAULT_DECODER_LIMITS, RequestDecoder } from '#protocol/resp/decoder.ts';
 import type { SessionLimits } from '#node/session/host.ts';
+import type { ClientMemory } from './client-memory.ts';
 import type { ClientConnection } from './connection.ts';
 
-/** A waiting connection's socket is paused when more than this is buffered. */
-const MAX_WAITING_BYTES = 64 * 1024;
+/** A waiting connection may always buffer this much before its socket is paused. */
+const MIN_READ_AHEAD_BYTES = 64 * 1024;
 
 export class Input {
   readonly decoder = new RequestDecoder();
@@ -17,8 +18,13 @@ export class Input {
   /** The socket is paused. */
   paused = false;
 
-  constructor(connection: ClientConnection) {
+  readonly #memory: Pick<ClientMemory, 'isTight'>;
+  /** The most that a waiting connection buffers while client memory is plentiful. */
+  #readAheadBytes = 0;
+
+  constructor(connection: ClientConnection, memory: Pick<ClientMemory, 'isTight'>) {
     this.#connection = connection;
+    this.#memory = memory;
   }
 
   /** Stops consuming requests and pauses the socket. */
@@ -30,9 +36,13 @@ export class Input {
     this.#connection.pause();
   }
 
-  /** Stops consuming requests, but keeps reading while little is buffered, so that a disconnect is detected. */
+  /**
+   * Stops consuming requests, but keeps reading as far as memory allows. A disconnect is visible only after the input
+   * before it, and some clients write a whole pipeline before they read a reply.
+   */
   wait(): void {
-    if (this.decoder.heldBytes > MAX_WAITING_BYTES) {
+    const maxBytes = this.#memory.isTight ? 0 : this.#readAheadBytes;
+    if (this.decoder.heldBytes > Math.max(maxBytes, MIN_READ_AHEAD_BYTES)) {
       this.stop();
       return;
     }
@@ -52,6 +62,7 @@ export class Input {
   setLimits(limits: SessionLimits, open: boolean): void {
     const requestBytes = open ? limits.queryBufferBytes : limits.unauthenticatedQueryBufferBytes;
     const { bulkBytes } = limits;
+    this.#readAheadBytes = open ? requestBytes / 2 : 0;
     this.decoder.setLimits(
       { ...DEFAULT_DECODER_LIMITS, bulkBytes, requestBytes, isBudget: true },
       open,
