@@ -9,6 +9,7 @@ import { parseArguments, renderHelp } from '#protocol/config/arguments.ts';
 import { raiseInliningLimits } from './server/compiler-tuning.ts';
 import { containerBytes } from './server/gc-monitor.ts';
 import { Node } from './server/node.ts';
+import { affordableConnections, openFileLimit } from './server/open-files.ts';
 
 function fail(log: Logger, error: unknown, what: string): never {
   const { message, stack, code } = error as Error & { code?: string };
@@ -38,7 +39,8 @@ function main(): void {
     process.exitCode = 2;
     return;
   }
-  const { options } = parsed;
+  const maxConnections = affordableConnections(parsed.options.maxConnections, openFileLimit());
+  const options = { ...parsed.options, maxConnections };
   const log = pino({
     level: options.logLevel,
     base: { cluster: options.cluster, shard: options.shard, member: options.member },
@@ -46,6 +48,9 @@ function main(): void {
     hooks: { streamWrite: printableLines },
     timestamp: pino.stdTimeFunctions.isoTime,
   });
+  if (maxConnections < parsed.options.maxConnections) {
+    log.warn({ maxConnections }, 'max-connections is reduced; raise the limit of open files');
+  }
   process.on('uncaughtException', (error) => fail(log, error, 'uncaught exception'));
   process.on('unhandledRejection', (error) => fail(log, error, 'unhandled rejection'));
   const node = new Node(options, log, readVersion(), (error, what) => fail(log, error, what));

@@ -2,6 +2,7 @@
 import { machine, release, totalmem, type } from 'node:os';
 import type { Options } from '#protocol/config/options.ts';
 import type { ProcessInfo } from '#node/shard/options.ts';
+import { measureResidentBytes } from './resident.ts';
 
 interface Clients {
   readonly stats: { readonly accepted: number; readonly rejected: number };
@@ -38,7 +39,7 @@ export function processInfo(
     logBytes: log.sizeBytes,
     startedSeconds: Math.floor(performance.timeOrigin / 1000),
     uptimeSeconds: process.uptime(),
-    residentBytes: process.memoryUsage.rss(),
+    residentBytes: measureResidentBytes(),
     systemBytes: totalmem(),
     cpu: {
       userSeconds: cpu.user / 1e6,

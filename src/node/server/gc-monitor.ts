@@ -19,6 +19,7 @@
 import { totalmem } from 'node:os';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { collectGarbage, shrinkHeap } from '#service/gc/collect.ts';
+import { measureResidentBytes } from '#node/admin/resident.ts';
 
 const MIB = 1024 * 1024;
 /** Collections begin this far below the limit, or at three quarters of a small limit. */
@@ -128,7 +129,7 @@ export class GcMonitor {
 
   /** Updates {@link freeBytes} and returns the resident size. */
   #measure(): number {
-    const residentBytes = process.memoryUsage.rss();
+    const residentBytes = measureResidentBytes();
     this.freeBytes = this.#containerBytes - residentBytes + RECLAIMABLE_BYTES;
     return residentBytes;
   }

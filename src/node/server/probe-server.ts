@@ -6,6 +6,7 @@ import type { MetricsSample } from '#monitoring/metrics/metrics.ts';
 import { Metrics } from '#node/admin/metrics/registry.ts';
 import { ProbeServer, type ProbeSource } from '#node/admin/probes.ts';
 import type { Options } from '#protocol/config/options.ts';
+import { measureResidentBytes } from '#node/admin/resident.ts';
 
 export interface ProbeServerParts {
   readonly node: Pick<AdminNode, 'member'>;
@@ -28,7 +29,7 @@ export function createProbeServer(options: Options, parts: ProbeServerParts): Pr
     const { user, system } = process.cpuUsage();
     return {
       ...sample(0),
-      residentBytes: process.memoryUsage.rss(),
+      residentBytes: measureResidentBytes(),
       processCpuSecondsTotal: (user + system) / 1e6,
     };
   });

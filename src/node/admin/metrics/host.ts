@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import type { MetricsSample } from '#monitoring/metrics/metrics.ts';
+import { measureResidentBytes } from '#node/admin/resident.ts';
 
 type HostMetrics = Pick<
   MetricsSample,
@@ -16,7 +17,7 @@ type HostMetrics = Pick<
 /** Must be called on the command thread. The arguments are the same as for `fragmentationOf`. */
 export function hostMetrics(reservedBytes: number, heldBytes: number): HostMetrics {
   const cpu = process.threadCpuUsage();
-  const residentBytes = process.memoryUsage.rss();
+  const residentBytes = measureResidentBytes();
   const wastedBytes = Math.max(0, reservedBytes - heldBytes);
   const limitBytes = process.constrainedMemory();
   const network = trafficOf(textOf('/proc/net/dev'));
