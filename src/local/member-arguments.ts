@@ -20,6 +20,7 @@ import { nodeArguments } from '#control/resources/node-arguments.ts';
 import type { Member } from '#control/topology/members.ts';
 import type { ClusterDefinition } from './definition.ts';
 import type { ClusterFiles } from './files.ts';
+import { ManifestError } from './manifest/manifest.ts';
 import { LOOPBACK, type MemberPorts } from './ports.ts';
 import { EXIT_WITH_PARENT, NODE_MAIN } from './programs.ts';
 
@@ -43,8 +44,13 @@ const MALLOC = {
 /** Local mode stops all members at once, so there is no switchover target and no client to redirect. */
 const QUICK_SHUTDOWN: Partial<Options> = { handOverTimeoutMs: 1000, farewellMs: 100 };
 
-/** The member validates the value. */
-const IO_PATH = process.env['HOLDFAST_IO_PATH'] as Options['ioPath'] | undefined;
+/** Returns the option that HOLDFAST_IO_PATH sets, if any. */
+function ioPathOverride(): Partial<Options> {
+  const ioPath = process.env['HOLDFAST_IO_PATH'] ?? '';
+  if (ioPath === '') return {};
+  if (ioPath === 'auto' || ioPath === 'native' || ioPath === 'portable') return { ioPath };
+  throw new ManifestError(['HOLDFAST_IO_PATH must be auto, native or portable']);
+}
 
 export interface MemberCommand {
   readonly command: string;
@@ -102,7 +108,7 @@ export function memberCommand(
     advertiseHost: LOOPBACK,
     ...QUICK_SHUTDOWN,
     // The program of an earlier release lacks this option.
-    ...(program === NODE_MAIN && IO_PATH !== undefined ? { ioPath: IO_PATH } : {}),
+    ...(program === NODE_MAIN ? ioPathOverride() : {}),
     peerTlsDir: paths.peerTls,
     ...(asPod.encryptionKeyFile === undefined ? {} : { encryptionKeyFile: files.encryptionKey }),
     ...(asPod.clientTlsDir === undefined ? {} : { clientTlsDir: paths.clientTls }),
