@@ -8,10 +8,11 @@ import type { ConnectionOptions as TlsConnectionOptions, TLSSocket } from 'node:
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { IoThreadPool } from '#node/net/io-threads/pool.ts';
 import { testTransport } from '#node/io/testing/paths.ts';
-import type { ClientConnection, ClientHandler, Clients } from '#node/shard/ports.ts';
+import type { ClientConnection, Clients } from '#node/shard/ports.ts';
 import { ClientListener } from './clients.ts';
 import type { ClientListenerOptions } from './clients.ts';
 import { issue, makeCa, writeTls } from './testing/certificates.ts';
+import { Echo } from './testing/echo.ts';
 import { TlsFiles } from './tls-files.ts';
 
 /** The number of I/O threads. With 0, the command thread owns the sockets. */
@@ -21,44 +22,6 @@ const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
-
-/** Echoes every chunk and records all events. */
-class Echo implements Clients {
-  readonly opened: ClientConnection[] = [];
-  readonly events: string[] = [];
-  received = '';
-  reply = true;
-  readonly #waiting = new Set<() => void>();
-  handler: Partial<ClientHandler> = {};
-
-  open(connection: ClientConnection): ClientHandler {
-    this.opened.push(connection);
-    this.#event('open');
-    return {
-      data: (bytes, start, end) => {
-        if (Buffer.isBuffer(bytes))
-          throw new Error('pure modules must not receive a Buffer: slice() would not copy');
-        const copy = Buffer.from(bytes.subarray(start, end));
-        this.received += copy.toString('latin1');
-        if (this.reply) connection.send(copy, 0, copy.length);
-        this.#event('data');
-      },
-      drained: () => this.#event('drained'),
-      closed: () => this.#event('closed'),
-      ...this.handler,
-    };
-  }
-
-  #event(name: string): void {
-    this.events.push(name);
-    for (const resolve of this.#waiting) resolve();
-    this.#waiting.clear();
-  }
-
-  async until(condition: () => boolean): Promise<void> {
-    while (!condition()) await new Promise<void>((resolve) => this.#waiting.add(resolve));
-  }
-}
 
 function send(connection: ClientConnection, text: string): void {
   connection.send(Buffer.from(text), 0, Buffer.byteLength(text));

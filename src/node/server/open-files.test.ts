@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { affordableConnections, openFileLimit } from './open-files.ts';
 
@@ -11,9 +10,7 @@ test.each([
   expect(affordableConnections(10_000, limit)).toBe(clients);
 });
 
-test.runIf(process.platform === 'linux')(
-  'the limit is the one that a child process inherits',
-  () => {
-    expect(openFileLimit()).toBe(Number(execFileSync('sh', ['-c', 'ulimit -n'])));
-  },
-);
+test.runIf(process.platform === 'linux')('the limit is the one that Node reports', () => {
+  const report = process.report.getReport() as { userLimits: { open_files: { soft: number } } };
+  expect(openFileLimit()).toBe(report.userLimits.open_files.soft);
+});
