@@ -319,7 +319,7 @@ export const MODULES: Record<string, Module> = {
   },
   'src/operator/runtime': {
     pure: false,
-    may: ['#kube', 'node:', '@dot-i/k8s-operator', 'prom-client'],
+    may: ['#base', '#kube', 'node:', '@dot-i/k8s-operator', 'prom-client'],
   },
   'src/replicator/main.ts': { pure: false, may: ['#replicator', '#service/companion', 'pino'] },
   'src/replicator/redis': {

@@ -10,7 +10,7 @@ import type { KindName } from '#kube/kinds.ts';
 import { keyOf } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Metrics } from '#operator/runtime/metrics.ts';
-import type { OperatorLog } from '#operator/runtime/operator-process.ts';
+import type { Finalizers, OperatorLog } from '#operator/runtime/operator-process.ts';
 import type { Recorder } from '#operator/runtime/recorder.ts';
 import type { TokenOptions } from './memorycluster/security/token-keys.ts';
 import type { SecretReader } from './secrets.ts';
@@ -41,6 +41,7 @@ export type Caches = Readonly<Record<WatchedKind | 'ForeignPolicy', Cache>>;
 export interface ControllerEnv {
   readonly client: KubeClient;
   readonly applier: Applier;
+  readonly finalizers: Finalizers;
   readonly recorder: Recorder;
   readonly metrics: Metrics;
   readonly log: OperatorLog;

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { API_VERSION, type Kind } from '#api/kinds.ts';
 import { ANNOTATIONS, FINALIZERS } from '#api/names.ts';
+import { isConflict } from '#kube/errors.ts';
 import { pathOf } from '#kube/kinds.ts';
 import { listAt, stringAt } from '#kube/object.ts';
 import { fail, FakeApiServer } from '#kube/testing/fake-api-server.ts';
@@ -161,6 +162,51 @@ test('a namespace that is only forbidden keeps the finalizer of the final snapsh
     .toContain('reconcile_total{kind="MemoryCluster",result="success"}');
   expect(cluster()).toEqual([FINALIZERS.finalSnapshot]);
 }, 60_000);
+
+test("a Snapshot's finalizer follows its deletion policy, and goes when nothing is left to delete", async () => {
+  const path = pathOf('Snapshot', 'app', 'monday');
+  const finalizers = () => server.object(path)?.metadata.finalizers;
+  let generation = 0;
+  const put = (deletionPolicy: string, changes: object = {}): void => {
+    const kept = {
+      name: 'monday',
+      namespace: 'app',
+      finalizers: finalizers() ?? ['example.com/keep'],
+    };
+    const metadata = { ...kept, generation: ++generation, ...changes };
+    const spec = { clusterName: 'missing', deletionPolicy };
+    server.put(pathOf('Snapshot', 'app'), {
+      apiVersion: API_VERSION,
+      kind: 'Snapshot',
+      metadata,
+      spec,
+    });
+  };
+  const held = ['example.com/keep', FINALIZERS.objectStore];
+  put('Delete');
+  await operator.start();
+  await expect.poll(finalizers, SOON).toEqual(held);
+  put('Retain');
+  await expect.poll(finalizers, SOON).toEqual(['example.com/keep']);
+  put('Delete');
+  await expect.poll(finalizers, SOON).toEqual(held);
+  put('Delete', { deletionTimestamp: NOW });
+  await expect.poll(finalizers, SOON).toEqual(['example.com/keep']);
+});
+
+test('a finalizer write from an outdated object fails and changes neither copy', async () => {
+  const path = pathOf('Snapshot', 'app', 'monday');
+  const metadata = { name: 'monday', namespace: 'app', finalizers: [] };
+  const snapshot = { apiVersion: API_VERSION, kind: 'Snapshot', metadata };
+  server.put(pathOf('Snapshot', 'app'), snapshot);
+  const outdated = await operator.client.get('Snapshot', 'app', 'monday');
+  server.put(pathOf('Snapshot', 'app'), snapshot);
+  await expect(operator.advanceFinalizer('Snapshot', outdated, 'ours')).rejects.toSatisfy(
+    isConflict,
+  );
+  expect(outdated.metadata.finalizers).toEqual([]);
+  expect(server.object(path)?.metadata.finalizers).toEqual([]);
+});
 
 test('a ParameterGroup lists its clusters, and a change reaches all of them', async () => {
   const clusters = ['one', 'two'];

@@ -2,13 +2,12 @@
  * Assembles the operator: a Reflector for each watched kind and namespace, a work queue for each Holdfast kind, and the
  * rules for which objects are reconciled after a change. Change handlers only enqueue keys.
  */
-import { isKind, type Kind } from '#api/kinds.ts';
+import { GROUP, isKind, type Kind, VERSION } from '#api/kinds.ts';
 import { ANNOTATIONS, LABELS, OPERATOR_NAME } from '#api/names.ts';
-import { Applier } from '#kube/apply.ts';
 import { errorCode, errorMessage, isConflict } from '#kube/errors.ts';
+import { KINDS } from '#kube/kinds.ts';
 import { keyOf, listAt, splitKey, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import type { ChangeListener } from '#kube/reflector.ts';
 import { AclController } from '#operator/controllers/acl/controller.ts';
 import { GroupController } from '#operator/controllers/groups/controller.ts';
 import {
@@ -21,9 +20,8 @@ import type { OperatorConfig } from '#operator/controllers/memorycluster/observe
 import { policyScope } from '#operator/controllers/memorycluster/security/egress.ts';
 import { SnapshotController } from '#operator/controllers/snapshot/controller.ts';
 import { UserController } from '#operator/controllers/user/controller.ts';
-import type { Metrics } from '#operator/runtime/metrics.ts';
-import { OperatorProcess } from '#operator/runtime/operator-process.ts';
-import type { Parts, ProcessOptions } from '#operator/runtime/operator-process.ts';
+import { OperatorProcess, ResourceEventType } from '#operator/runtime/operator-process.ts';
+import type { ChangeEvent, Parts, ProcessOptions } from '#operator/runtime/operator-process.ts';
 import { Recorder } from '#operator/runtime/recorder.ts';
 import { Scope } from '#operator/runtime/scope.ts';
 import { WorkQueue } from '#operator/runtime/workqueue.ts';
@@ -38,7 +36,6 @@ export interface HoldfastOptions extends ProcessOptions {
   readonly operator: OperatorConfig;
   /** The namespaces to watch; empty means all. */
   readonly namespaces: readonly string[];
-  readonly metrics: Metrics;
   readonly backupEgress?: ControllerEnv['backupEgress'];
   readonly tokens?: ControllerEnv['tokens'];
   /** The name of this operator replica, for Events. */
@@ -69,30 +66,33 @@ interface Controller {
 export class HoldfastOperator extends OperatorProcess {
   readonly #holdfast: HoldfastOptions;
   readonly #queues = new Map<Kind, WorkQueue>();
+  readonly #env: ControllerEnv;
   /** By namespace; '' is the key of the scope of all namespaces. */
   readonly #scopes = new Map<string, Scope>();
 
   constructor(options: HoldfastOptions) {
     super(options);
     this.#holdfast = options;
-  }
-
-  protected override build(): Parts {
-    const { metrics, operator, instance, namespaces } = this.#holdfast;
-    const caches = emptyCaches();
-    const env: ControllerEnv = {
+    const { metrics, instance } = options;
+    this.#env = {
       client: this.client,
-      applier: new Applier(this.client, metrics, this.log),
+      applier: this.applier,
+      finalizers: this,
       recorder: new Recorder(this.client, instance, this.log),
       metrics,
       log: this.log,
-      caches,
+      caches: emptyCaches(),
       secrets: new SecretReader(this.client),
       enqueue: (kind, key) => this.#queues.get(kind)?.add(key),
       appliedUsers: new Map(),
-      backupEgress: this.#holdfast.backupEgress,
-      tokens: this.#holdfast.tokens,
+      backupEgress: options.backupEgress,
+      tokens: options.tokens,
     };
+  }
+
+  protected override build(): Parts {
+    const { operator, namespaces } = this.#holdfast;
+    const env = this.#env;
     const clusters = new MemoryClusterController(env, operator);
     const users = new UserController(env);
     const acls = new AclController(env);
@@ -108,6 +108,16 @@ export class HoldfastOperator extends OperatorProcess {
       this.#scopes.set(namespace, this.#watch(namespace, env));
     }
     return { scopes: [...this.#scopes.values()], queues: [...this.#queues.values()] };
+  }
+
+  protected override async register(): Promise<void> {
+    for (const kind of this.#queues.keys()) {
+      const onEvent = (event: ChangeEvent): Promise<void> =>
+        Promise.resolve(enqueueChanged(this.#env, kind, event));
+      for (const namespace of this.#scopes.keys()) {
+        await this.watchResource(GROUP, VERSION, KINDS[kind].plural, onEvent, namespace);
+      }
+    }
   }
 
   async #reconcile(
@@ -153,7 +163,7 @@ export class HoldfastOperator extends OperatorProcess {
       const selection = isKind(kind) ? {} : { labelSelector };
       const options = { ...common, ...selection, kind, cache: env.caches[kind] };
       const reflector = OPTIONAL_KINDS.has(kind) ? scope.addOptional(options) : scope.add(options);
-      reflector.onChange(routes(env, kind));
+      if (!isKind(kind)) reflector.onChange((_change, object) => enqueueOwners(env, object));
     }
     const policies = scope.add({
       ...common,
@@ -193,28 +203,26 @@ export class HoldfastOperator extends OperatorProcess {
   }
 }
 
-/** Returns a listener that enqueues the objects to reconcile when an object of `kind` changes. */
-function routes(env: ControllerEnv, kind: WatchedKind): ChangeListener {
-  return (change, object, before) => {
-    const key = keyOf(object);
-    if (!isKind(kind)) {
-      const { labels } = object.metadata;
-      const cluster = labels?.[LABELS.cluster] ?? labels?.[LABELS.placeholder];
-      const namespace = object.metadata.namespace ?? '';
-      if (cluster !== undefined) env.enqueue('MemoryCluster', `${namespace}/${cluster}`);
-      const [kind, name = ''] = object.metadata.annotations?.[ANNOTATIONS.sentBy]?.split('/') ?? [];
-      if (kind === 'Snapshot' || kind === 'MemoryCluster') {
-        env.enqueue(kind, `${namespace}/${name}`);
-      }
-      return;
-    }
-    // The operator's own status updates arrive here too, and need no reconcile.
-    if (change === 'set' && before !== undefined && sameIntent(object, before)) return;
-    env.enqueue(kind, key);
-    for (const [other, otherKey] of dependents(env, kind, object, before)) {
-      env.enqueue(other, otherKey);
-    }
-  };
+/** Enqueues the custom resources for which the operator created `object`. */
+function enqueueOwners(env: ControllerEnv, { metadata }: KubeObject): void {
+  const { labels, annotations, namespace = '' } = metadata;
+  const cluster = labels?.[LABELS.cluster] ?? labels?.[LABELS.placeholder];
+  if (cluster !== undefined) env.enqueue('MemoryCluster', `${namespace}/${cluster}`);
+  const [kind, name = ''] = annotations?.[ANNOTATIONS.sentBy]?.split('/') ?? [];
+  if (kind === 'Snapshot' || kind === 'MemoryCluster') env.enqueue(kind, `${namespace}/${name}`);
+}
+
+/** Enqueues a changed custom resource and those that depend on it. */
+function enqueueChanged(
+  env: ControllerEnv,
+  kind: Kind,
+  { type, cached, before }: ChangeEvent,
+): void {
+  // The operator's own status updates arrive here too, and need no reconcile.
+  if (type !== ResourceEventType.Deleted && before !== undefined && sameIntent(cached, before))
+    return;
+  env.enqueue(kind, keyOf(cached));
+  for (const [other, key] of dependents(env, kind, cached, before)) env.enqueue(other, key);
 }
 
 function sameIntent(object: KubeObject, before: KubeObject): boolean {

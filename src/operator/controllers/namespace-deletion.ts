@@ -23,17 +23,16 @@ export function releasableFinalizers(object: KubeObject): readonly string[] {
 
 /** Removes the releasable finalizers if the object's namespace is being deleted. Returns true if it did. */
 export async function releaseWithNamespace(
-  env: Pick<ControllerEnv, 'client' | 'applier' | 'log'>,
+  env: Pick<ControllerEnv, 'client' | 'finalizers' | 'log'>,
   kind: 'MemoryCluster' | 'Snapshot',
   object: KubeObject,
 ): Promise<boolean> {
   const released = releasableFinalizers(object);
-  const { name, namespace = '', uid = '', resourceVersion = '', finalizers = [] } = object.metadata;
+  const { name, namespace = '', finalizers = [] } = object.metadata;
   if (released.length === 0 || !(await isTerminating(env, namespace))) return false;
   const kept = finalizers.filter((one) => !released.includes(one));
   try {
-    const patch = { uid, resourceVersion, finalizers: kept };
-    await env.applier.patchMetadata(kind, namespace, name, patch);
+    await env.finalizers.setFinalizers(kind, object, kept);
     env.log.info({ kind, namespace, name }, 'finalizers removed: the namespace is being deleted');
   } catch (error) {
     if (!isNotFound(error)) throw error;

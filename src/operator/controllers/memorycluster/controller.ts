@@ -105,7 +105,7 @@ export class MemoryClusterController {
       for (const event of actionEvents) await this.#env.recorder.record(object, event);
       if (outcome?.progressed === true && outcome.failures.length === 0 && round < ROUNDS) continue;
       if (finalizers !== null) {
-        await this.#setFinalizers(object, finalizers);
+        await this.#env.finalizers.setFinalizers('MemoryCluster', object, finalizers);
         return SOON_MS;
       }
       const written = withCommands(status, ran.values());
@@ -124,12 +124,6 @@ export class MemoryClusterController {
   exclude(key: string): void {
     this.#forget(key);
     if (this.#env.caches.MemoryCluster.get(key) !== undefined) this.#fleet.record(key, 'excluded');
-  }
-
-  async #setFinalizers({ metadata }: KubeObject, finalizers: readonly string[]): Promise<void> {
-    const { name, namespace = '', uid = '', resourceVersion = '' } = metadata;
-    const patch = { uid, resourceVersion, finalizers };
-    await this.#env.applier.patchMetadata('MemoryCluster', namespace, name, patch);
   }
 
   /** Returns the last command of each name that this process ran for the cluster and has not yet seen in the status. */

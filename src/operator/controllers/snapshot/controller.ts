@@ -4,7 +4,7 @@
  */
 import { withDefaultLocation } from '#api/default-location.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
-import { backupJobName } from '#api/names.ts';
+import { backupJobName, FINALIZERS } from '#api/names.ts';
 import { isRefusal } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { stringAt } from '#kube/object.ts';
@@ -106,17 +106,15 @@ export class SnapshotController {
   }
 
   /** Writes the finalizers if they change, and returns true if so. The write triggers another reconcile. */
-  async #updateFinalizers(
-    { metadata }: KubeObject,
-    { finalizers }: SnapshotPlan,
-  ): Promise<boolean> {
-    if (finalizers === null) return false;
-    const { name, namespace = '', uid = '', resourceVersion } = metadata;
-    await this.#env.applier.patchMetadata('Snapshot', namespace, name, {
-      uid,
-      finalizers,
-      ...(resourceVersion === undefined ? {} : { resourceVersion }),
-    });
+  async #updateFinalizers(object: KubeObject, plan: SnapshotPlan): Promise<boolean> {
+    if (plan.finalizers === null) return false;
+    const { finalizers } = this.#env;
+    const ours = FINALIZERS.objectStore;
+    // A live Snapshot loses the finalizer if its policy changes to Retain, which the library does not provide for.
+    const isReleased =
+      object.metadata.deletionTimestamp === undefined && !plan.finalizers.includes(ours);
+    if (isReleased) await finalizers.setFinalizers('Snapshot', object, plan.finalizers);
+    else await finalizers.advanceFinalizer('Snapshot', object, ours);
     return true;
   }
 

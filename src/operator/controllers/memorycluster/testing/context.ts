@@ -17,9 +17,22 @@ const quiet = {
 
 export function envWithClient(client: KubeClient): ControllerEnv {
   const metrics = new Metrics();
+  const applier = new Applier(client, metrics, quiet);
+  // The operator's own implementation would load the user's kubeconfig. holdfast-operator.test.ts covers it.
+  const finalizers: ControllerEnv['finalizers'] = {
+    async setFinalizers(kind, { metadata: { namespace = '', name, uid = '' } }, names) {
+      await applier.patchMetadata(kind, namespace, name, { uid, finalizers: names });
+    },
+    advanceFinalizer(kind, object, ours) {
+      const others = (object.metadata.finalizers ?? []).filter((one) => one !== ours);
+      const isLive = object.metadata.deletionTimestamp === undefined;
+      return finalizers.setFinalizers(kind, object, isLive ? [...others, ours] : others);
+    },
+  };
   const env: Omit<ControllerEnv, 'caches'> = {
     client,
-    applier: new Applier(client, metrics, quiet),
+    applier,
+    finalizers,
     recorder: new Recorder(client, 'test', quiet),
     metrics,
     log: quiet,
