@@ -144,6 +144,12 @@ test('a malformed line causes a relist', async () => {
   await expect.poll(() => names()).toEqual(['a']);
 });
 
+test('a stop during the list opens no watch', async () => {
+  reflector.start();
+  await reflector.stop();
+  expect(server.watches).toBe(0);
+});
+
 test('no change is reported after stop', async () => {
   await started();
   await reflector.stop();

@@ -138,6 +138,8 @@ export class Reflector {
       try {
         if (resourceVersion === '' || performance.now() >= relistAtMs) {
           resourceVersion = await this.#list(signal);
+          // A watch would not notice an abort that came before it.
+          if (signal.aborted) return;
           relistAtMs =
             performance.now() + jittered(this.#options.relistMs ?? 600_000, 0.2, this.#random);
           // If only the watch is forbidden, the lists must not repeat at the shortest delay.
