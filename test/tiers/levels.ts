@@ -128,7 +128,7 @@ export function fullRun(seed: number): Level {
       system('crashes', ...testsIn('test/crash', 'test/released')),
       system('memory', ...filesIn('wire', 'memory-shifts')),
       system('clients', ...testsIn('test/wire', 'test/allocations')),
-      onPortablePath('clients', 'src/node/net', 'src/node/net/io-threads', 'test/wire'),
+      onPortablePath('clients', 'src/node/net', 'test/wire'),
       onPortablePath('crashes', 'test/crash'),
       system('aws', ...testsIn('test/aws')),
       system('first-run', ...filesIn('package', 'first-run', 'first-run-matrix')),

@@ -1,7 +1,7 @@
 /**
  * Estimates the memory that records need in a member, for each slot, without storing them. The size of a file is no
  * substitute: short set members take four times as much in memory, and stream entries less than half. The constants
- * follow the layouts in node/data; job/restore-memory.slow.test.ts compares the result with a real keyspace.
+ * follow the layouts in storage/data; job/restore-memory.slow.test.ts compares the result with a real keyspace.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { ByteReader } from '#base/bytes.ts';

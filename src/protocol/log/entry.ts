@@ -1,7 +1,7 @@
 /**
  * Defines the entries of the Raft log. An (index, term) pair identifies the same entry on every member (rule R3 in
- * ./SPEC.md), so entries are immutable. The payloads that Raft returns are views of memory that it later reuses;
- * `ready.ts` documents how long each stays valid.
+ * src/node/raft/SPEC.md), so entries are immutable. The payloads that Raft returns are views of memory that it later
+ * reuses; `ready.ts` documents how long each stays valid.
  */
 
 /** A log entry. `index` counts from 1 without gaps, and `term` never decreases along the log. */

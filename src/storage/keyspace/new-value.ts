@@ -73,7 +73,7 @@ export class NewValue {
     this.#open.addElement(element);
   }
 
-  /** Adds a stream part (node/data/stream/parts.ts). Returns false if it is a duplicate or its parent is missing. */
+  /** Adds a stream part (storage/data/stream/parts.ts). Returns false if it is a duplicate or its parent is missing. */
   addPart(part: ByteRange): boolean {
     return this.#open.addPart(part);
   }

@@ -1,6 +1,6 @@
 /**
  * Defines the layout of a record, which stores a key and its value in the arena. A record is a hash table entry
- * (node/data/table.ts) whose first two 32-bit words belong to the keyspace.
+ * (storage/data/table.ts) whose first two 32-bit words belong to the keyspace.
  *
  *     word 0   type (3 bits) | encoding (2) | epoch of the last snapshot scan that emitted it (3) | last access (24)
  *     word 1   position in the expiry heap + 1; 0 if it does not expire

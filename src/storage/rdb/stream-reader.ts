@@ -1,6 +1,7 @@
 /**
- * Reads a stream in RDB format and emits it as stream parts (node/data/stream/parts.ts). The format stores the entries
- * in listpack nodes, each with a shared list of field names, then the stream's metadata, then its consumer groups.
+ * Reads a stream in RDB format and emits it as stream parts (storage/data/stream/parts.ts). The format stores the
+ * entries in listpack nodes, each with a shared list of field names, then the stream's metadata, then its consumer
+ * groups.
  *
  * Holdfast has no equivalent for two kinds of state of Redis 8. The IDs that idempotent producers have used are
  * skipped, because only `XADD IDMP` reads them. A pending entry that `XNACK` released has no consumer, so it is

@@ -1,4 +1,4 @@
-/** Writes a stream in the RDB format of Redis 7.0 and later, from its stream parts (node/data/stream/parts.ts). */
+/** Writes a stream in the RDB format of Redis 7.0 and later, from its stream parts (storage/data/stream/parts.ts). */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, equalBytes, latin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';

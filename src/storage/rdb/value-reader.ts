@@ -26,7 +26,7 @@ export interface CollectionVisitor {
   addMember(member: ByteRange): boolean;
   addScored(score: number, member: ByteRange): boolean;
   addElement(element: ByteRange): void;
-  /** Receives a stream part (node/data/stream/parts.ts). */
+  /** Receives a stream part (storage/data/stream/parts.ts). */
   addPart(part: ByteRange): boolean;
 }
 

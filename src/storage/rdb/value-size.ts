@@ -49,7 +49,7 @@ export class ValueSizes {
     return elements;
   }
 
-  /** Skips the stream at the input position and returns its number of stream parts (node/data/stream/parts.ts). */
+  /** Skips the stream at the input position and returns its number of stream parts (storage/data/stream/parts.ts). */
   countStreamParts(type: number): number {
     const input = this.#input;
     const isOld = type === RDB_TYPE.stream;

@@ -18,7 +18,7 @@
  *     field      bytes(field); bytes(value); end(field length, value length, 0, 3)
  *     member     bytes(member); end(length, 0, 0, 3), or in a sorted set end(length, score low, score high, 4)
  *     element    bytes(element); end(length, index, 0, 5); also used for the chunks of a string
- *     part       a stream part (node/data/stream/parts.ts) is hashed like a member
+ *     part       a stream part (storage/data/stream/parts.ts) is hashed like a member
  *     library    a function library is hashed like a string of type 128 without expiry, with its name as the key
  *     script     a stored script is hashed in the same way with type 129, with its SHA-1 as the key
  *

@@ -57,7 +57,7 @@ export const EFFECT = {
   listRemoveRange: 20,
   /** key, count, 1 to search from the tail, element: removes `count` elements that equal it. */
   listRemoveEqual: 21,
-  /** key, ID, content (node/data/stream/entries.ts): creates the key if it does not exist. IDs have 16 bytes. */
+  /** key, ID, content (storage/data/stream/entries.ts): creates the key if it does not exist. IDs have 16 bytes. */
   streamAdd: 22,
   /** key, count: deletes the `count` entries with the lowest IDs. */
   streamTrim: 23,
@@ -101,7 +101,7 @@ export const EFFECT = {
   catalogPut: 54,
   /** version. Format level 6. */
   catalogDelete: 55,
-  /** name, content: stores a record of the following state (node/following/records.ts). Format level 6. */
+  /** name, content: stores a record of the following state (storage/following/records.ts). Format level 6. */
   followingPut: 56,
   /** name. Format level 6. */
   followingDelete: 57,

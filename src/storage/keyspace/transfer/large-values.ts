@@ -5,7 +5,7 @@
  * therefore does not depend on the size of the value, only on the size of single elements.
  *
  * Each type remembers in its own way what it has emitted (types/<name>/scan.ts). Each element of a hash, set or sorted
- * set has a "visited" bit (node/data/table.ts). A list tracks its remaining ranges (types/list/regions.ts), and a
+ * set has a "visited" bit (storage/data/table.ts). A list tracks its remaining ranges (types/list/regions.ts), and a
  * string its remaining chunks. A value that is deleted or replaced in the meantime is freed after it has been emitted.
  *
  * If the scan is abandoned, the remaining elements of a value with "visited" bits must still be visited, without being

@@ -70,7 +70,7 @@ export abstract class OpenValue implements LargeValue {
 }
 
 /**
- * A value whose named elements carry a mark once they are emitted (a pass, see node/data/table.ts). The pass must
+ * A value whose named elements carry a mark once they are emitted (a pass, see storage/data/table.ts). The pass must
  * finish even if the scan is abandoned, so that all elements end with the same mark.
  */
 export abstract class MarkedValue extends OpenValue {

@@ -31,7 +31,7 @@ export interface RecordVisitor {
   addField(field: ByteRange, value: ByteRange): boolean;
   addMember(member: ByteRange): boolean;
   addScored(score: number, member: ByteRange): boolean;
-  /** Adds a stream part (node/data/stream/parts.ts). Also returns false if the part is invalid. */
+  /** Adds a stream part (storage/data/stream/parts.ts). Also returns false if the part is invalid. */
   addPart(part: ByteRange): boolean;
   /** Adds an element at the end of a list. */
   addElement(element: ByteRange): void;

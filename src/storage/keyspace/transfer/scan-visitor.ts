@@ -32,6 +32,6 @@ export interface ScanVisitor {
   member(value: LargeValue, member: ByteRange): void;
   scored(value: LargeValue, score: number, member: ByteRange): void;
   element(value: LargeValue, index: number, element: ByteRange): void;
-  /** A part of a stream (node/data/stream/parts.ts). */
+  /** A part of a stream (storage/data/stream/parts.ts). */
   part(value: LargeValue, part: ByteRange): void;
 }

@@ -14,7 +14,7 @@ export interface ElementVisitor {
   addScored(score: number, member: ByteRange): void;
   /** An element of an ordered collection, such as a list. */
   addElement(index: number, element: ByteRange): void;
-  /** A byte string that only its type interprets, such as a part of a stream (node/data/stream/parts.ts). */
+  /** A byte string that only its type interprets, such as a part of a stream (storage/data/stream/parts.ts). */
   addPart(part: ByteRange): void;
 }
 

@@ -172,7 +172,7 @@ export class Streams {
     this.add(key, keyStart, keyEnd, id, bytes, start, length);
   }
 
-  /** Like {@link append}, with the entry's encoded content (node/data/stream/entries.ts). */
+  /** Like {@link append}, with the entry's encoded content (storage/data/stream/entries.ts). */
   add(
     key: Uint8Array,
     keyStart: number,

@@ -1,4 +1,4 @@
-/** Converts each serialized part of a stream (node/data/stream/parts.ts) into the effect that adds it to a key. */
+/** Converts each serialized part of a stream (storage/data/stream/parts.ts) into the effect that adds it to a key. */
 import type { ByteRange } from '#base/byte-range.ts';
 import { unreachable } from '#base/invariant.ts';
 import { LebReader } from '#base/leb.ts';
