@@ -20,19 +20,19 @@ const MEMBER = 'node/main';
 const HOT_MODULES = [
   'base',
   'engine/commands',
+  'engine/lua',
+  'engine/search',
+  'engine/vectors',
+  'node/raft',
+  'node/session',
+  'node/shard',
+  'protocol/log',
+  'protocol/resp',
   'storage/data',
   'storage/feed',
   'storage/json',
   'storage/keyspace',
-  'engine/lua',
-  'node/raft',
-  'protocol/log',
-  'protocol/resp',
-  'engine/search',
-  'node/session',
-  'node/shard',
   'storage/snapshot',
-  'engine/vectors',
 ];
 
 /** Entry points that keep their path in dist/, because they or files next to them are located by path. */
