@@ -1,5 +1,5 @@
 /** Programs depend on libraries, and not on each other. Tests are exempt, because they combine programs on purpose. */
-import { globSync, readdirSync, readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
@@ -51,7 +51,7 @@ function ownerOf(path: string): string {
 
 test('every folder of src is a library or a program', () => {
   const folders = [...LIBRARIES, ...PROGRAMS.filter((program) => !program.includes('/'))];
-  expect(readdirSync(src).toSorted()).toEqual(folders.toSorted());
+  expect(globSync('*', { cwd: src }).toSorted()).toEqual(folders.toSorted());
 });
 
 test('programs import only libraries, and libraries import only those below them', () => {
