@@ -154,6 +154,20 @@ test('a blocked client is read further, so that its disconnect is seen, unless c
   expect(client.connection.paused).toBe(true);
 });
 
+test('a command that blocks after the client has finished sending closes the connection', () => {
+  const host = new TestHost();
+  const client = host.connect();
+  client.connection.bufferedBytes = host.limits.pendingReplyBytes + 1;
+  client.send('blpop', 'list', '0');
+  client.session.endInput();
+  expect(client.session.closing).toBe(false);
+  client.connection.bufferedBytes = 0;
+  client.session.drained();
+  host.commit();
+  expect(client.session.ended).toBe(true);
+  expect(host.blocked.size).toBe(0);
+});
+
 test('W9: too many pending reply bytes stop input until they are sent', () => {
   const host = new TestHost();
   host.durable = true;

@@ -400,7 +400,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
       admit(this, host, decoder.args);
     }
     this.#consuming = false;
-    if (this.#lastHeld && !this.input.stopped) this.closing = true;
+    if (this.#lastHeld) this.endInput();
     host.keyspace.endPrefetch();
     if (this.#ended) {
       decoder.close();
