@@ -4,6 +4,9 @@
  */
 export const SLOT_COUNT = 16384;
 
+/** An inclusive range of slots. */
+export type SlotRange = readonly [first: number, last: number];
+
 const OPEN_BRACE = 0x7b;
 const CLOSE_BRACE = 0x7d;
 
@@ -57,7 +60,7 @@ function slotOfTagged(bytes: Uint8Array, start: number, end: number, open: numbe
 }
 
 /** Parses an inclusive range such as `0-5460`, or a single slot such as `7`. */
-export function parseSlotRange(text: string): readonly [first: number, last: number] {
+export function parseSlotRange(text: string): SlotRange {
   const [first, last = first] = text.split('-').map(Number);
   return [first, last];
 }

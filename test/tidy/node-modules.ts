@@ -153,7 +153,7 @@ export const NODE_MODULES: Record<string, Module> = {
     ],
   },
   'src/protocol/acl': { pure: true, may: ['#base', '@noble/hashes'] },
-  'src/protocol/admin': { pure: true, may: ['#protocol/acl'] },
+  'src/protocol/admin': { pure: true, may: ['#base', '#protocol/acl'] },
   'src/protocol/auth': { pure: false, may: ['#protocol/acl', 'node:', 'pino'] },
   'src/protocol/backup': { pure: true, may: ['#base'] },
   'src/protocol/config': { pure: true, may: [] },

@@ -3,7 +3,7 @@
  * its slot in the new cluster. The parts are read one at a time while all snapshots are written concurrently. Each
  * snapshot buffers one file block (64 KiB), so memory use does not grow with the size of the backup.
  */
-import { SLOT_COUNT } from '#base/slot.ts';
+import { SLOT_COUNT, type SlotRange } from '#base/slot.ts';
 import { TABLE_COUNT } from '#storage/keyspace/databases.ts';
 import type { LibraryMap } from '#storage/keyspace/libraries.ts';
 import { newestCatalog } from '#storage/keyspace/index-catalog.ts';
@@ -25,7 +25,7 @@ export interface NewShard {
   readonly clusterId: string;
   readonly name: string;
   /** Inclusive ranges. */
-  readonly slots: readonly (readonly [number, number])[];
+  readonly slots: readonly SlotRange[];
   /** The member IDs of its first voters. */
   readonly voters: readonly string[];
   /** Replaces the fields that are otherwise merged from the sources, whose following state is always dropped. */

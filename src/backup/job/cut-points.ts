@@ -3,7 +3,8 @@
  * The snapshots must cover each slot exactly once, or the backup would duplicate or miss keys.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { slotCoverageError, type SlotRange } from '#protocol/backup/manifest.ts';
+import type { SlotRange } from '#base/slot.ts';
+import { slotCoverageError } from '#protocol/backup/manifest.ts';
 import { BackupJobError } from './errors.ts';
 import type { SourceState, ShardSource } from './shard-source.ts';
 

@@ -2,14 +2,9 @@
  * Opens the source of a restore, either a backup's parts or RDB files, and inspects it before any data is sent to the
  * new shards. The caller can then refuse early a source that does not fit the new cluster.
  */
+import type { SlotRange } from '#base/slot.ts';
 import { memoryFor } from '#protocol/backup/fit.ts';
-import {
-  cutAtMs,
-  type Manifest,
-  type Part,
-  type SlotRange,
-  totalsOf,
-} from '#protocol/backup/manifest.ts';
+import { cutAtMs, type Manifest, type Part, totalsOf } from '#protocol/backup/manifest.ts';
 import type { RestoreTask } from '#protocol/backup/task.ts';
 import { AofError } from '#backup/convert/rdb/aof-error.ts';
 import { findSharedKey } from '#backup/convert/rdb/duplicate-keys.ts';

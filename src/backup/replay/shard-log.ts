@@ -1,7 +1,8 @@
 /** Reads as much of one chain as a plan needs: the range headers after the base, and the range with the cut. */
 import type { Archive } from '#backup/archive/archive.ts';
 import { FollowingTracker } from '#backup/archive/following-tracker.ts';
-import type { Part, SlotRange } from '#protocol/backup/manifest.ts';
+import type { SlotRange } from '#base/slot.ts';
+import type { Part } from '#protocol/backup/manifest.ts';
 import { readHead } from '#backup/job/restore-source.ts';
 import { damaged } from '#backup/job/stored-backups.ts';
 import type { Base, Chain, Following, RangeHeader } from '#backup/timeline/chain.ts';

@@ -2,9 +2,8 @@
  * Applies one shard's entries to a keyspace, as a replica would, and leaves exactly the slots that the shard supplies.
  * Nothing expires. After the cut, only the keys of late imports reach the keyspace.
  */
-import type { SlotRange } from '#protocol/backup/manifest.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
-import { SLOT_COUNT } from '#base/slot.ts';
+import { SLOT_COUNT, type SlotRange } from '#base/slot.ts';
 import { type CheckpointDigest, KIND_CHECKPOINT } from '#storage/feed/payload.ts';
 import { ShardTracker, type ShardTrackerOptions } from '#storage/feed/shard-tracker.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';

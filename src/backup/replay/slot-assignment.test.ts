@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
-import type { SlotRange } from '#protocol/backup/manifest.ts';
 import { utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
-import { slotOfKey } from '#base/slot.ts';
+import { slotOfKey, type SlotRange } from '#base/slot.ts';
 import { ALL, expectReport, RecordedCluster, UPPER } from './testing/recorded-cluster.ts';
 import type { RecordedShard } from './testing/recorded-shard.ts';
 

@@ -3,7 +3,7 @@
  * their clocks differ. Only the source's cut counts: a slot starts at its owner in the base backup, and follows each
  * RELEASE that is inside the cut of its own shard. Every slot therefore has exactly one supplier.
  */
-import type { SlotRange } from '#protocol/backup/manifest.ts';
+import type { SlotRange } from '#base/slot.ts';
 import type { MigrationLog, PreparedImport, Release } from './migration-log.ts';
 
 export interface CutShard {

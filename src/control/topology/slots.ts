@@ -1,9 +1,8 @@
 /** Divides the slots when a cluster is formed. Afterward, the shards' logs record which shard owns each slot. */
 import { invariant } from '#base/invariant.ts';
-import { SLOT_COUNT } from '#base/slot.ts';
+import { SLOT_COUNT, type SlotRange } from '#base/slot.ts';
 
-/** First and last slot, inclusive. */
-export type SlotRange = readonly [first: number, last: number];
+export type { SlotRange };
 
 export const ALL_SLOTS: SlotRange = [0, SLOT_COUNT - 1];
 

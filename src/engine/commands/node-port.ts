@@ -1,4 +1,5 @@
 /** The interface through which commands access the member that runs them. `#node/shard` implements it. */
+import type { SlotRange } from '#base/slot.ts';
 import type { AclLog } from '#protocol/acl/log.ts';
 import type { UserTable } from '#protocol/acl/users.ts';
 import type { Subscriber, Subscriptions } from '#engine/pubsub/subscriptions.ts';
@@ -39,7 +40,7 @@ export interface ClusterMember {
 
 export interface ClusterShard {
   /** Inclusive ranges, ascending. */
-  readonly slots: readonly (readonly [number, number])[];
+  readonly slots: readonly SlotRange[];
   readonly epoch: number;
   /** 40 hexadecimal digits, the same for all members (CLUSTER MYSHARDID). */
   readonly shardId: string;

@@ -3,8 +3,7 @@
  * ignored, because the operator may be newer than the member.
  */
 import * as v from 'valibot';
-import { SLOT_COUNT } from '#base/slot.ts';
-import type { SlotRange } from '#protocol/admin/wire.ts';
+import { SLOT_COUNT, type SlotRange } from '#base/slot.ts';
 import { MAX_PAGE_BYTES } from '#storage/feed/page.ts';
 import { MAX_STATE_BYTES, STREAM_NAME } from '#storage/following/state.ts';
 import type { FollowingRequest } from './handler.ts';

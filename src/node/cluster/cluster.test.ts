@@ -3,7 +3,11 @@ import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { decodeDescriptor, descriptorBytes } from '#protocol/slots/descriptor.ts';
-import type { MemberDescriptor, ShardDescriptor, SlotRange } from '#protocol/slots/descriptor.ts';
+import type {
+  AssignedRange,
+  MemberDescriptor,
+  ShardDescriptor,
+} from '#protocol/slots/descriptor.ts';
 import { Gossip } from './gossip.ts';
 import { SlotMap, compareDescriptors, primaryOf } from './slot-map.ts';
 
@@ -23,7 +27,7 @@ function member(number: number, kind: 'data' | 'log' = 'data'): MemberDescriptor
   };
 }
 
-function shard(name: string, slots: readonly SlotRange[], rest: Partial<ShardDescriptor> = {}) {
+function shard(name: string, slots: readonly AssignedRange[], rest: Partial<ShardDescriptor> = {}) {
   const members = [member(1), member(2), member(3, 'log')];
   const descriptor: ShardDescriptor = {
     shard: name,
@@ -38,7 +42,7 @@ function shard(name: string, slots: readonly SlotRange[], rest: Partial<ShardDes
 }
 
 function randomDescriptor(random: Prng): ShardDescriptor {
-  const slots: SlotRange[] = [];
+  const slots: AssignedRange[] = [];
   for (let at = random.below(4000); at < SLOT_COUNT && slots.length < 4; ) {
     const last = Math.min(SLOT_COUNT - 1, at + random.below(4000));
     slots.push({ first: at, last, epoch: random.below(4) });

@@ -2,12 +2,10 @@
  * Request and response types of a member's admin API (mTLS, port 9443, JSON). The operator must work with the members
  * of the previous release, so a new field is optional here, and both sides ignore unknown fields.
  */
+import type { SlotRange } from '#base/slot.ts';
 import type { TokenTrust } from '#protocol/acl/login.ts';
 
 export type { TokenTrust };
-
-/** First and last slot, inclusive. */
-export type SlotRange = readonly [number, number];
 
 export interface DiskStatus {
   /** True if this disk ever belonged to a shard, even if the member has no bootstrap record now. */
@@ -268,7 +266,7 @@ export interface RecoverRequest {
   /** Milliseconds since the Unix epoch. If two requests name different members, the later one wins. */
   readonly orderedMs: number;
   /** The slots that the shard owns according to the other shards: inclusive ranges, ascending and disjoint. */
-  readonly slots: readonly (readonly [number, number])[];
+  readonly slots: readonly SlotRange[];
 }
 
 /** GET /v1/digest: the keyspace digest at a log index. All members have the same digest at the same index. */

@@ -1,5 +1,6 @@
 /** Estimates the memory that a backup needs in the shards of a new cluster, before any data is transferred. */
-import { GROUP_SLOTS, type Manifest, type SlotRange } from './manifest.ts';
+import type { SlotRange } from '#base/slot.ts';
+import { GROUP_SLOTS, type Manifest } from './manifest.ts';
 
 /**
  * Estimates the memory for the keys of these slots: their share of the content bytes, times the source's memory usage.

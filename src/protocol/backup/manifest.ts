@@ -2,7 +2,7 @@
  * Defines the manifest of a backup. It is written last, so a backup that has a manifest is complete. It lists every
  * object, so that any later version can read the backup without Kubernetes.
  */
-import { SLOT_COUNT } from '#base/slot.ts';
+import { SLOT_COUNT, type SlotRange } from '#base/slot.ts';
 import type { Recovery } from './archive-tasks.ts';
 
 /** The content of one shard at one index of its log. */
@@ -23,8 +23,6 @@ export interface Part {
   /** Memory usage of the content in the source member. */
   readonly memoryBytes: number;
 }
-
-export type SlotRange = readonly [number, number];
 
 export interface Manifest {
   readonly version: 1;

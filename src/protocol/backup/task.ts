@@ -2,6 +2,7 @@
  * Defines the protocol between a backup job and the program that starts it (the operator, local mode or the CLI). The
  * job reads its task from a JSON file and writes reports as JSON lines to standard output.
  */
+import type { SlotRange } from '#base/slot.ts';
 import type { ArchiveReport, ArchiveTask } from './archive-tasks.ts';
 import type { Manifest } from './manifest.ts';
 
@@ -65,7 +66,7 @@ export interface MemberAccess {
 export interface ShardAccess {
   readonly name: string;
   /** Inclusive ranges. */
-  readonly slots: readonly (readonly [number, number])[];
+  readonly slots: readonly SlotRange[];
   readonly members: readonly MemberAccess[];
 }
 

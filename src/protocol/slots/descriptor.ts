@@ -52,7 +52,7 @@ export function endpointOf(member: MemberDescriptor, listener: string): Endpoint
 }
 
 /** The inclusive range of slots [first, last], assigned to the shard at `epoch`. */
-export interface SlotRange {
+export interface AssignedRange {
   readonly first: number;
   readonly last: number;
   readonly epoch: number;
@@ -66,7 +66,7 @@ export interface ShardDescriptor {
   readonly version: number;
   /** memberId, or '' when the shard has no primary. */
   readonly primary: string;
-  readonly slots: readonly SlotRange[];
+  readonly slots: readonly AssignedRange[];
   /** Empty if the shard has been removed. */
   readonly members: readonly MemberDescriptor[];
 }
@@ -122,7 +122,7 @@ export function descriptorBytes(descriptor: ShardDescriptor): Uint8Array {
   return writer.copy();
 }
 
-export function encodeSlots(slots: readonly SlotRange[], writer: ByteWriter): void {
+export function encodeSlots(slots: readonly AssignedRange[], writer: ByteWriter): void {
   writer.uint16(slots.length);
   for (const { first, last, epoch } of slots) {
     writer.uint16(first);
@@ -132,15 +132,15 @@ export function encodeSlots(slots: readonly SlotRange[], writer: ByteWriter): vo
 }
 
 /** The inverse of {@link encodeSlots}. Throws {@link DescriptorError} or `TruncatedError`. */
-export function decodeSlots(reader: ByteReader): SlotRange[] {
-  const slots: SlotRange[] = [];
+export function decodeSlots(reader: ByteReader): AssignedRange[] {
+  const slots: AssignedRange[] = [];
   for (let count = reader.uint16(); count > 0; count--) {
     slots.push(decodeRange(reader, slots.at(-1)));
   }
   return slots;
 }
 
-function decodeRange(reader: ByteReader, before: SlotRange | undefined): SlotRange {
+function decodeRange(reader: ByteReader, before: AssignedRange | undefined): AssignedRange {
   const range = { first: reader.uint16(), last: reader.uint16(), epoch: reader.uint53() };
   const low = before === undefined ? 0 : before.last + 1;
   if (range.first < low || range.last < range.first || range.last >= SLOT_COUNT) {

@@ -13,7 +13,7 @@
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { invariant, unreachable } from '#base/invariant.ts';
-import { decodeSlots, encodeSlots, type SlotRange } from '#protocol/slots/descriptor.ts';
+import { type AssignedRange, decodeSlots, encodeSlots } from '#protocol/slots/descriptor.ts';
 
 /** Slots [first, last]. */
 export interface Span {
@@ -73,7 +73,7 @@ export interface Retire {
  */
 export interface Remainder {
   readonly op: 'remainder';
-  readonly slots: readonly SlotRange[];
+  readonly slots: readonly AssignedRange[];
   /** The number of the next migration. Lower numbers that this log does not know count as finished. */
   readonly number: number;
 }

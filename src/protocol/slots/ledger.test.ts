@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest';
-import type { SlotRange } from '#protocol/slots/descriptor.ts';
+import type { AssignedRange } from '#protocol/slots/descriptor.ts';
 import { encodeMigrationEntry, encodePiece, type MigrationEntry } from './entries.ts';
 import { Ledger } from './ledger.ts';
 import { epochOf, ownsAll, withoutSpan, withSpan } from './spans.ts';
 
 /** Creates a ledger with a fake keyspace that records each call. */
-function setUp(...ranges: SlotRange[]) {
+function setUp(...ranges: AssignedRange[]) {
   const owned = {
-    ranges: ranges as readonly SlotRange[],
+    ranges: ranges as readonly AssignedRange[],
     retired: false,
-    apply(next: readonly SlotRange[]): void {
+    apply(next: readonly AssignedRange[]): void {
       owned.ranges = next;
     },
   };

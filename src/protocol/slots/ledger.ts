@@ -10,7 +10,7 @@
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { invariant, unreachable } from '#base/invariant.ts';
-import type { SlotRange } from '#protocol/slots/descriptor.ts';
+import type { AssignedRange } from '#protocol/slots/descriptor.ts';
 import {
   decodeMigrationEntry,
   decodePiece,
@@ -29,10 +29,10 @@ import { epochOf, ownsAll, ownsAny, withoutSpan, withSpan } from './spans.ts';
 /** The shard's slots, as sessions and gossip see them. */
 export interface OwnedSlots {
   /** Ascending and disjoint. */
-  readonly ranges: readonly SlotRange[];
+  readonly ranges: readonly AssignedRange[];
   /** True if the shard no longer accepts slots. */
   retired: boolean;
-  apply(ranges: readonly SlotRange[]): void;
+  apply(ranges: readonly AssignedRange[]): void;
 }
 
 /** The keys of a data member. */
@@ -246,7 +246,7 @@ export class Ledger {
       if (outcome === 'released') owned = withoutSpan(owned, first, last);
     }
     for (const range of this.#owned.ranges) {
-      let lost: SlotRange[] = [range];
+      let lost: AssignedRange[] = [range];
       for (const { first, last } of owned) lost = withoutSpan(lost, first, last);
       for (const { first, last } of lost) this.#keys?.dropSlots(first, last);
     }

@@ -1,5 +1,5 @@
 /** Finds the current primaries of a source. Any known cluster node or Sentinel can replace the configured one. */
-import { SLOT_COUNT } from '#base/slot.ts';
+import { SLOT_COUNT, type SlotRange } from '#base/slot.ts';
 import { type Connection, recordOf } from '#clients/redis/connection.ts';
 import { hostOf } from '#clients/redis/endpoint.ts';
 import { orNull } from '#clients/redis/errors.ts';
@@ -8,7 +8,7 @@ import { withConnection } from './endpoint.ts';
 import { Info } from './info.ts';
 
 /** Inclusive ranges in ascending order. */
-export type Slots = readonly (readonly [number, number])[];
+export type Slots = readonly SlotRange[];
 
 export interface SourceShard {
   /** The name of the shard's stream, which a failover does not change. */

@@ -1,6 +1,6 @@
 /** Sends each effect of a source shard to the target shards that it concerns. */
 import { SLOT_COUNT } from '#base/slot.ts';
-import type { SlotRange } from '#protocol/slots/descriptor.ts';
+import type { AssignedRange } from '#protocol/slots/descriptor.ts';
 import { TABLE_COUNT, tableOf } from '#storage/keyspace/databases.ts';
 import { EFFECT } from '#storage/keyspace/effects/effects.ts';
 import type { EffectReader } from '#storage/keyspace/effects/reader.ts';
@@ -24,7 +24,7 @@ export class EffectRouter {
   }
 
   /** @param owned the slots of the source shard at this effect. */
-  route(effect: EffectReader, owned: readonly SlotRange[]): void {
+  route(effect: EffectReader, owned: readonly AssignedRange[]): void {
     const { op } = effect;
     if (op === EFFECT.flushAll) this.#flush(effect, owned);
     else if (op === EFFECT.dropSlot) this.#send(this.#owners[effect.slot], effect);
@@ -50,7 +50,7 @@ export class EffectRouter {
     throw cannotResume('CrossShard', fault);
   }
 
-  #flush(effect: EffectReader, owned: readonly SlotRange[]): void {
+  #flush(effect: EffectReader, owned: readonly AssignedRange[]): void {
     if (ownsAll(owned, 0, SLOT_COUNT - 1)) {
       for (const shard of this.#lowestSlots.keys()) this.#send(shard, effect);
       return;
@@ -62,7 +62,7 @@ export class EffectRouter {
   }
 
   /** A target shard keeps the highest version of the index catalog, and deletes the previous one itself. */
-  #routeDefinition(effect: EffectReader, owned: readonly SlotRange[]): void {
+  #routeDefinition(effect: EffectReader, owned: readonly AssignedRange[]): void {
     if (effect.op === EFFECT.catalogDelete) return;
     for (const [shard, slot] of this.#lowestSlots.entries()) {
       if (effect.op === EFFECT.catalogPut || ownsAll(owned, slot, slot)) this.#send(shard, effect);

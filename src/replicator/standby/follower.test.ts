@@ -2,13 +2,12 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import type { SlotRange } from '#protocol/backup/manifest.ts';
 import { ALL, LOWER, RecordedCluster, UPPER } from '#backup/replay/testing/recorded-cluster.ts';
 import type { RecordedShard } from '#backup/replay/testing/recorded-shard.ts';
 import { rangeName } from '#backup/timeline/names.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
-import { slotOfKey } from '#base/slot.ts';
+import { slotOfKey, type SlotRange } from '#base/slot.ts';
 import { encodeFrames, positionOf } from '#storage/feed/frames.ts';
 import { FIRST_PART, KIND_CHECKPOINT } from '#storage/feed/payload.ts';
 import { prefixOf } from '#storage/keyspace/databases.ts';

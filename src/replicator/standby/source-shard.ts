@@ -1,5 +1,5 @@
 /** Tracks the slots and open migrations of a source shard, in a form that a position can store. */
-import type { SlotRange } from '#protocol/slots/descriptor.ts';
+import type { AssignedRange } from '#protocol/slots/descriptor.ts';
 import type { EffectsSink } from '#storage/feed/decoder.ts';
 import { KIND_MIGRATION } from '#storage/feed/payload.ts';
 import { ShardTracker } from '#storage/feed/shard-tracker.ts';
@@ -14,9 +14,9 @@ import type { Entry } from '#protocol/log/entry.ts';
 
 export interface ShardState {
   readonly formatLevel: number;
-  readonly slots: readonly SlotRange[];
+  readonly slots: readonly AssignedRange[];
   /** The slots that the shard has released since the first position, with the epoch of their last export. */
-  readonly released: readonly SlotRange[];
+  readonly released: readonly AssignedRange[];
   readonly exports: readonly ExportRecord[];
   readonly imports: readonly ImportRecord[];
   readonly nextNumber: number;
@@ -46,7 +46,7 @@ export function hasReleased(
 
 export class SourceShard {
   readonly tracker: ShardTracker;
-  #released: readonly SlotRange[];
+  #released: readonly AssignedRange[];
 
   /** @param index the last entry that `state` includes. */
   constructor(state: ShardState, index: number, sink?: EffectsSink) {

@@ -1,6 +1,6 @@
 /** Uploads the initial snapshots of a following cluster. They hold all data of the source and the first positions. */
+import type { SlotRange } from '#base/slot.ts';
 import type { MemberStatus } from '#protocol/admin/wire.ts';
-import type { SlotRange } from '#protocol/backup/manifest.ts';
 import type { ClusterAccess, InitialSnapshotResult, ShardAccess } from '#protocol/backup/task.ts';
 import { clientsOf } from '#backup/job/members.ts';
 import type { Progress } from '#backup/job/progress.ts';

@@ -9,7 +9,7 @@
  * - An entry that holds complete units is decoded without allocation.
  */
 import { ByteWriter } from '#base/bytes.ts';
-import type { SlotRange } from '#protocol/slots/descriptor.ts';
+import type { AssignedRange } from '#protocol/slots/descriptor.ts';
 import { type Entry, FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
 import type { SnapshotHead } from '#storage/snapshot/format.ts';
 import { FeedError } from './errors.ts';
@@ -42,7 +42,7 @@ export interface EffectsSink {
 /** Receives the changes to the shard's other state. */
 export interface DecoderEvents {
   /** The slots that the shard owns; null if no entry has set them yet. */
-  ownership(slots: readonly SlotRange[] | null): void;
+  ownership(slots: readonly AssignedRange[] | null): void;
   /** The slot migration state of a snapshot (`#node/migration`); null resets it. */
   migrationState(state: Uint8Array | null): void;
   /** Applies a slot migration entry. Returns a lower bound for the shard time, or 0. */

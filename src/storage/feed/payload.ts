@@ -14,7 +14,7 @@
 import { ByteReader, ByteWriter, text, utf8 } from '#base/bytes.ts';
 import type { TokenTrust } from '#protocol/acl/login.ts';
 import type { UserDefinition } from '#protocol/acl/users.ts';
-import { decodeSlots, encodeSlots, type SlotRange } from '#protocol/slots/descriptor.ts';
+import { type AssignedRange, decodeSlots, encodeSlots } from '#protocol/slots/descriptor.ts';
 
 export const KIND_EFFECTS = 2;
 export const KIND_SETTINGS = 3;
@@ -105,14 +105,14 @@ export function decodeDigest(payload: Uint8Array): CheckpointDigest {
   return { index: reader.uint53(), digest: reader.string() };
 }
 
-export function encodeOwnership(slots: readonly SlotRange[]): Uint8Array {
+export function encodeOwnership(slots: readonly AssignedRange[]): Uint8Array {
   const writer = new ByteWriter(64);
   encodeSlots(slots, writer);
   return writer.copy();
 }
 
 /** The inverse of {@link encodeOwnership}. */
-export function decodeOwnership(payload: Uint8Array): SlotRange[] {
+export function decodeOwnership(payload: Uint8Array): AssignedRange[] {
   return decodeSlots(new ByteReader(payload));
 }
 

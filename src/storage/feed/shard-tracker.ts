@@ -2,7 +2,7 @@
  * Follows a shard's log outside a member. It connects the shared decoder to a migration ledger of its own, and tracks
  * the shard's time, slots and open migrations.
  */
-import type { SlotRange } from '#protocol/slots/descriptor.ts';
+import type { AssignedRange } from '#protocol/slots/descriptor.ts';
 import { Ledger, type MigratingKeys, type OwnedSlots } from '#protocol/slots/ledger.ts';
 import type { Entry } from '#protocol/log/entry.ts';
 import { type DecoderStart, type EffectsSink, EntryDecoder } from './decoder.ts';
@@ -13,7 +13,7 @@ export interface ShardTrackerOptions {
   /** The snapshot that the entries follow. If absent, they start at index 1. */
   readonly start?: DecoderStart;
   /** The shard's slots until the snapshot or an entry sets them. The default is none. */
-  readonly slots?: readonly SlotRange[];
+  readonly slots?: readonly AssignedRange[];
   /** If absent, the parts of a unit are not buffered. */
   readonly sink?: EffectsSink;
   /** Receives imported keys and drops exported ones. A `Keyspace` implements it. */
@@ -27,7 +27,7 @@ export class ShardTracker {
   index = 0;
   formatLevel = 0;
   /** Ascending and disjoint. */
-  slots: readonly SlotRange[];
+  slots: readonly AssignedRange[];
   readonly ledger: Ledger;
   readonly #decoder: EntryDecoder;
   readonly #sink: EffectsSink | null;
@@ -72,7 +72,7 @@ export class ShardTracker {
 function ownedSlotsOf(tracker: ShardTracker): OwnedSlots {
   return {
     retired: false,
-    get ranges(): readonly SlotRange[] {
+    get ranges(): readonly AssignedRange[] {
       return tracker.slots;
     },
     apply: (ranges) => {

@@ -6,7 +6,7 @@
  *
  * If the reader throws, the keyspace is partly loaded and the caller must clear it.
  */
-import { SLOT_COUNT } from '#base/slot.ts';
+import { SLOT_COUNT, type SlotRange } from '#base/slot.ts';
 import { TABLE_COUNT, tableOf } from '#storage/keyspace/databases.ts';
 import { digestText } from '#storage/keyspace/digest/content-digest.ts';
 import type { KeyspaceCore } from '#storage/keyspace/keyspace-core.ts';
@@ -62,7 +62,7 @@ export class SnapshotReader {
    * Passes on only the keys in these slot ranges, and those of other databases. Version d464de7 could write a key to a
    * shard that did not own it; that copy must not replace the owner's.
    */
-  onlySlots(slots: readonly (readonly [number, number])[]): this {
+  onlySlots(slots: readonly SlotRange[]): this {
     const isWanted = new Uint8Array(TABLE_COUNT).fill(1, SLOT_COUNT);
     for (const [first, last] of slots) isWanted.fill(1, first, last + 1);
     this.#ops.wants = ({ bytes, start, end }) => isWanted[tableOf(bytes, start, end)] === 1;

@@ -2,7 +2,7 @@
  * Checks slot ownership across all simulated shards: no two shards serve a slot at once, and a slot's epoch never
  * decreases.
  */
-import type { SlotRange } from '#protocol/slots/descriptor.ts';
+import type { AssignedRange } from '#protocol/slots/descriptor.ts';
 import type { SimCluster } from '../parts/cluster.ts';
 import type { SimShard } from '../parts/shard.ts';
 
@@ -13,7 +13,7 @@ export class Owners {
   /** The highest epoch seen for each slot, and the shard that owned the slot at that epoch. */
   readonly #epochs = new Uint32Array(SLOTS);
   readonly #shards = new Int8Array(SLOTS).fill(-1);
-  readonly #seen = new Map<SimShard, readonly SlotRange[]>();
+  readonly #seen = new Map<SimShard, readonly AssignedRange[]>();
   readonly faults: string[] = [];
   /** The number of times that a shard's slots changed. */
   changes = 0;
@@ -45,7 +45,7 @@ export class Owners {
     }
   }
 
-  #note(shard: number, ranges: readonly SlotRange[]): void {
+  #note(shard: number, ranges: readonly AssignedRange[]): void {
     for (const { first, last, epoch } of ranges) {
       for (let slot = first; slot <= last; slot++) {
         const known = this.#epochs[slot];

@@ -3,6 +3,7 @@
  * plan: the backup store needs the exact file size in advance, and the file's header summarizes all parts. The second
  * pass writes the file.
  */
+import type { SlotRange } from '#base/slot.ts';
 import type { LibraryMap } from '#storage/keyspace/libraries.ts';
 import type { RdbDatabase } from './content.ts';
 
@@ -12,7 +13,7 @@ export type PartSource = () => AsyncIterable<Uint8Array>;
 /** A backup part and the slots that its shard owned. */
 export interface ExportedPart {
   readonly open: PartSource;
-  readonly slots: readonly (readonly [number, number])[];
+  readonly slots: readonly SlotRange[];
 }
 
 /**

@@ -2,12 +2,8 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import {
-  encodeManifest,
-  GROUP_COUNT,
-  type Manifest,
-  type SlotRange,
-} from '#protocol/backup/manifest.ts';
+import type { SlotRange } from '#base/slot.ts';
+import { encodeManifest, GROUP_COUNT, type Manifest } from '#protocol/backup/manifest.ts';
 import { manifestName, partName } from '#protocol/backup/names.ts';
 import type { Access, Report, Task } from '#protocol/backup/task.ts';
 import { run } from '#backup/job/run-task.ts';

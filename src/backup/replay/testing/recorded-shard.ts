@@ -1,7 +1,7 @@
 /** A primary without Raft for tests: a real keyspace and ledger, and the log entries that they produce. */
-import type { SlotRange } from '#protocol/backup/manifest.ts';
 import type { Chain } from '#backup/timeline/chain.ts';
 import { ByteWriter } from '#base/bytes.ts';
+import type { SlotRange } from '#base/slot.ts';
 import {
   encodeDigest,
   encodeEffects,

@@ -1,7 +1,7 @@
 /** Computes with sets of slots, which are lists of inclusive ranges that are ascending and disjoint. */
-import { SLOT_COUNT } from '#base/slot.ts';
+import { SLOT_COUNT, type SlotRange } from '#base/slot.ts';
 
-export type SlotSet = readonly (readonly [number, number])[];
+export type SlotSet = readonly SlotRange[];
 
 export const ALL_SLOTS: SlotSet = [[0, SLOT_COUNT - 1]];
 

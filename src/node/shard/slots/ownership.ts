@@ -6,21 +6,21 @@
  * owns the slots in its bootstrap record.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import type { SlotRange } from '#protocol/slots/descriptor.ts';
+import type { AssignedRange } from '#protocol/slots/descriptor.ts';
 
 /** The epoch of slots that a shard was formed with. */
 const FIRST_EPOCH = 1;
 
 export class Ownership {
   /** Ascending and disjoint. */
-  ranges: readonly SlotRange[] = [];
+  ranges: readonly AssignedRange[] = [];
   /** The same slots without epochs, merged into as few inclusive ranges as possible. */
   spans: readonly (readonly [number, number])[] = [];
   /** The slots come from the log, not from the bootstrap record. */
   logged = false;
   /** The shard will never own slots again, and gossip reports it as removed. */
   retired = false;
-  readonly #given: readonly SlotRange[];
+  readonly #given: readonly AssignedRange[];
   /** 1 for each owned slot, for fast lookups. */
   readonly #owned = new Uint8Array(SLOT_COUNT);
 
@@ -40,7 +40,7 @@ export class Ownership {
   }
 
   /** Applies the slots from the log. Null means that no applied entry has set them. */
-  apply(ranges: readonly SlotRange[] | null): void {
+  apply(ranges: readonly AssignedRange[] | null): void {
     this.logged = ranges !== null;
     this.ranges = ranges ?? this.#given;
     this.spans = spansOf(this.ranges);
@@ -49,7 +49,7 @@ export class Ownership {
   }
 }
 
-function spansOf(ranges: readonly SlotRange[]): [number, number][] {
+function spansOf(ranges: readonly AssignedRange[]): [number, number][] {
   const spans: [number, number][] = [];
   for (const { first, last } of ranges) {
     const before = spans.at(-1);
