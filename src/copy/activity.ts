@@ -2,8 +2,8 @@
  * Detects from a side's INFO counters that its data has changed. Unlike notifications, the counters cannot be lost or
  * switched off, and they include flushes. Expiry is not a change, because it happens on both sides.
  */
-import type { Client } from '#clients/redis/client.ts';
-import { historyOf, infoField } from '#clients/redis/history.ts';
+import type { Client } from './client/client.ts';
+import { historyOf, infoField } from './client/history.ts';
 import { CopyError, orNull, RefusedError } from '#clients/redis/errors.ts';
 
 /** Numbers of calls by command name, in lower case and without a subcommand. */

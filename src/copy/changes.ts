@@ -1,6 +1,6 @@
 /** Collects the keys that change in the source, from the keyspace notifications of all its primaries. */
 import { within } from '#management/within.ts';
-import type { Client, Key } from '#clients/redis/client.ts';
+import type { Client, Key } from './client/client.ts';
 import type { Connection } from '#clients/redis/connection.ts';
 import { logIn } from '#clients/redis/endpoint.ts';
 import { orNull } from '#clients/redis/errors.ts';

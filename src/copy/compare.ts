@@ -11,9 +11,9 @@ import {
   retrying,
   type Sides,
   withSides,
-} from '#clients/redis/client.ts';
+} from './client/client.ts';
 import type { Endpoint } from '#clients/redis/endpoint.ts';
-import { type History, lostPrimary } from '#clients/redis/history.ts';
+import { type History, lostPrimary } from './client/history.ts';
 import { describeKey, type Difference } from './difference.ts';
 import { CopyError, orNull } from '#clients/redis/errors.ts';
 import { compareLibraries } from './functions.ts';

@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Activity, activityOf } from './activity.ts';
 import { Changes } from './changes.ts';
-import { type Key, retrying, type Sides, withSides } from '#clients/redis/client.ts';
+import { type Key, retrying, type Sides, withSides } from './client/client.ts';
 import type { Endpoint } from '#clients/redis/endpoint.ts';
 import { compareSides, type Comparison } from './compare.ts';
 import { describeKey } from './difference.ts';

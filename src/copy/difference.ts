@@ -1,6 +1,6 @@
 /** Describes how a key, a function library or an index differs. Descriptions contain names, but no values. */
 import { quote } from '#base/printable.ts';
-import type { Key } from '#clients/redis/client.ts';
+import type { Key } from './client/client.ts';
 
 export interface Difference {
   readonly kind: 'missing' | 'extra' | 'type' | 'value' | 'expiry' | 'unknown';

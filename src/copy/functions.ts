@@ -1,5 +1,5 @@
 /** Compares and copies function libraries as source code, which does not depend on a payload version. */
-import type { Client, Sides } from '#clients/redis/client.ts';
+import type { Client, Sides } from './client/client.ts';
 import { recordOf } from '#clients/redis/connection.ts';
 import type { Difference } from './difference.ts';
 import { ifSupported } from '#clients/redis/errors.ts';

@@ -2,7 +2,7 @@
  * Protects the target from a source that has lost data. Every write to the target rests on a read of the source, and
  * the source is checked between the two. Concurrent writes share one check.
  */
-import type { Client } from '#clients/redis/client.ts';
+import type { Client } from './client/client.ts';
 import { CopyError, TransientError } from '#clients/redis/errors.ts';
 import { advance, type Losses, sampleOf } from './losses.ts';
 

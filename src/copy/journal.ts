@@ -4,7 +4,7 @@
  */
 import { appendFileSync, createReadStream, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import type { Key, Sides } from '#clients/redis/client.ts';
+import type { Key, Sides } from './client/client.ts';
 import { RefusedError } from '#clients/redis/errors.ts';
 import type { Checkpoint } from './resume.ts';
 import type { Cursors } from './scan.ts';

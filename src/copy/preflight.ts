@@ -1,7 +1,7 @@
 /** The checks that precede a copy. */
 import { randomUUID } from 'node:crypto';
 import { quote } from '#base/printable.ts';
-import type { Client, Sides } from '#clients/redis/client.ts';
+import type { Client, Sides } from './client/client.ts';
 import { RefusedError } from '#clients/redis/errors.ts';
 import { librariesOf } from './functions.ts';
 import { isAbsent } from './values/key.ts';

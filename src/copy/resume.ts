@@ -7,8 +7,8 @@ import {
   describeCalls,
   isComparable,
 } from './activity.ts';
-import type { Sides } from '#clients/redis/client.ts';
-import { type History, lostPrimary } from '#clients/redis/history.ts';
+import type { Sides } from './client/client.ts';
+import { type History, lostPrimary } from './client/history.ts';
 import { type CompareOptions, compareSides } from './compare.ts';
 import { RefusedError } from '#clients/redis/errors.ts';
 import type { Losses } from './losses.ts';

@@ -1,5 +1,5 @@
 /** Iterates over the keys of all primaries and databases of one side. */
-import { type Client, type Key, retrying, type Sides } from '#clients/redis/client.ts';
+import { type Client, type Key, retrying, type Sides } from './client/client.ts';
 
 export const PAGE_KEYS = 1000;
 export const DEFAULT_PARALLEL = 256;

@@ -1,5 +1,5 @@
 /** Processes keys in parallel, in bounded memory. */
-import { type Key, retrying, type Sides } from '#clients/redis/client.ts';
+import { type Key, retrying, type Sides } from './client/client.ts';
 import { orNull } from '#clients/redis/errors.ts';
 
 /** The total size of the values that are in progress, unless a single one is larger. */

@@ -1,6 +1,6 @@
 /** Compares and re-creates search indexes and their aliases. Indexes that only the target has are ignored. */
 import { quote } from '#base/printable.ts';
-import type { Client, Sides } from '#clients/redis/client.ts';
+import type { Client, Sides } from '#copy/client/client.ts';
 import { type Command, pairsOf, type Value } from '#clients/redis/connection.ts';
 import { type Difference } from '#copy/difference.ts';
 import { ifSupported, orNull, ReplyError } from '#clients/redis/errors.ts';

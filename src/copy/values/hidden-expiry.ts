@@ -2,7 +2,7 @@
  * Finds hashes with expiring fields on a server that cannot report their times. A Holdfast cluster with
  * `engineVersion` 7.2 gets such hashes by following, restoring or copying.
  */
-import type { Client, Key } from '#clients/redis/client.ts';
+import type { Client, Key } from '#copy/client/client.ts';
 import { ifSupported, orNull } from '#clients/redis/errors.ts';
 
 /** The RDB types that Redis 7.4 and Valkey 9 use for a hash with expiring fields. */

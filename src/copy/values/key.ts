@@ -1,6 +1,6 @@
 /** Compares or copies one key of any type, with its expiry time. */
 import { contrast } from '#base/printable.ts';
-import type { Key, KeyAccess, Sides } from '#clients/redis/client.ts';
+import type { Key, KeyAccess, Sides } from '#copy/client/client.ts';
 import type { Difference } from '#copy/difference.ts';
 import { ifSupported, NoDatabaseError, orNull, ReplyError } from '#clients/redis/errors.ts';
 import type { Confirm } from '#copy/guard.ts';

@@ -1,6 +1,6 @@
 /** Strings, lists and sorted sets, which every server returns in the same order. */
 import { contrast, quote } from '#base/printable.ts';
-import type { KeyAccess } from '#clients/redis/client.ts';
+import type { KeyAccess } from '#copy/client/client.ts';
 import { pairsOf } from '#clients/redis/connection.ts';
 import {
   addElements,

@@ -2,7 +2,7 @@
  * Finds the small keys that are equal on both sides, with three pipelines for a whole batch. It reports no difference:
  * any other reply, including an error or a redirection, leaves the key to the comparison of single keys.
  */
-import type { Client, Key, Sides } from '#clients/redis/client.ts';
+import type { Client, Key, Sides } from '#copy/client/client.ts';
 import type { Command, Value } from '#clients/redis/connection.ts';
 import { Refusal } from '#clients/redis/reply-parser.ts';
 import { isUnsupported } from '#clients/redis/errors.ts';

@@ -1,7 +1,7 @@
 /** Names the key in which a value is rebuilt while the target still has its previous value. */
 import { hash } from 'node:crypto';
 import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
-import type { Key } from '#clients/redis/client.ts';
+import type { Key } from '#copy/client/client.ts';
 
 /** The lowest number that hashes to each slot, filled on demand. */
 const TAGS = new Int32Array(SLOT_COUNT).fill(-1);

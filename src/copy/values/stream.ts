@@ -1,6 +1,6 @@
 /** Streams, with their groups, consumers and pending entries. */
 import { contrast, quote } from '#base/printable.ts';
-import type { KeyAccess } from '#clients/redis/client.ts';
+import type { KeyAccess } from '#copy/client/client.ts';
 import { recordOf, type Value } from '#clients/redis/connection.ts';
 import {
   describeMismatch,

@@ -1,6 +1,6 @@
 /** Sets and hashes. Their order differs between servers, so each scanned element is looked up on the other side. */
 import { quote } from '#base/printable.ts';
-import type { KeyAccess } from '#clients/redis/client.ts';
+import type { KeyAccess } from '#copy/client/client.ts';
 import { pairsOf, type Value } from '#clients/redis/connection.ts';
 import { ifSupported } from '#clients/redis/errors.ts';
 import {

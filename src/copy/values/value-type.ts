@@ -1,5 +1,5 @@
 /** Declares how the values of one type are compared and copied with ordinary commands, in pieces. */
-import type { KeyAccess } from '#clients/redis/client.ts';
+import type { KeyAccess } from '#copy/client/client.ts';
 import type { Command, Value } from '#clients/redis/connection.ts';
 
 export interface Transfer {

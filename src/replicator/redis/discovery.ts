@@ -3,9 +3,9 @@ import { SLOT_COUNT, type SlotRange } from '#base/slot.ts';
 import { type Connection, recordOf } from '#clients/redis/connection.ts';
 import { hostOf } from '#clients/redis/endpoint.ts';
 import { orNull } from '#clients/redis/errors.ts';
+import { Info } from '#clients/redis/info.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import { withConnection } from './endpoint.ts';
-import { Info } from './info.ts';
 
 /** Inclusive ranges in ascending order. */
 export type Slots = readonly SlotRange[];

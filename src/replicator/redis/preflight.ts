@@ -1,6 +1,7 @@
 /** Collects the state of a source for the preflight check, without changing it or starting a snapshot. */
 import type { Connection } from '#clients/redis/connection.ts';
 import { hasCode, orNull, ReplyError } from '#clients/redis/errors.ts';
+import { Info } from '#clients/redis/info.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Finding } from '#protocol/replicator/status.ts';
 import { readDefinitions } from './definitions/read.ts';
@@ -12,7 +13,6 @@ import {
   isSupportedVersion,
   type PreflightTarget,
 } from './findings.ts';
-import { Info } from './info.ts';
 
 export async function preflight(
   source: RedisSourceConfig,

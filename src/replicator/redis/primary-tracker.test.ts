@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Info } from './info.ts';
+import { Info } from '#clients/redis/info.ts';
 import { PrimaryTracker, REPLICA_STALL_MS } from './primary-tracker.ts';
 
 const replica = (port: number, offset: number): string =>

@@ -1,5 +1,5 @@
 /** Derives from a primary's INFO samples how far its replicas are, when it had an offset, and whether clients write. */
-import type { Info } from './info.ts';
+import type { Info } from '#clients/redis/info.ts';
 import { WriteHistory } from './write-history.ts';
 
 /** A replica that has made no progress for this long, or has been gone for this long, no longer delays the target. */

@@ -4,11 +4,11 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Connection } from '#clients/redis/connection.ts';
+import { Info } from '#clients/redis/info.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Spool } from '#replicator/spool/spool.ts';
 import { SpoolLog } from '#replicator/spool/spool-log.ts';
 import { endpointOf, withConnection } from './endpoint.ts';
-import { Info } from './info.ts';
 import { ReplicationLink, type ReplicationPoint } from './link.ts';
 import { PrimaryTracker } from './primary-tracker.ts';
 import { cannotResume, sourceDiverged } from './stops.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Info } from './info.ts';
+import { Info } from '#clients/redis/info.ts';
 import { PrimaryTracker } from './primary-tracker.ts';
 import { HISTORY_MS, WriteHistory } from './write-history.ts';
 

@@ -6,11 +6,11 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { type Connection, recordOf } from '#clients/redis/connection.ts';
 import { ReplyError } from '#clients/redis/errors.ts';
+import { Info } from '#clients/redis/info.ts';
 import { FENCE_TOKEN_PREFIX, type RedisSourceConfig } from '#protocol/replicator/config.ts';
 import { Spool } from '#replicator/spool/spool.ts';
 import type { SourceFence } from '#replicator/target/source.ts';
 import { withConnection } from '#replicator/redis/endpoint.ts';
-import { Info } from '#replicator/redis/info.ts';
 
 const MIN_REPLICAS = 'min-replicas-to-write';
 /** A value of 0 disables the other setting. */

@@ -2,10 +2,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { slotOfKey } from '#base/slot.ts';
 import { orNull } from '#clients/redis/errors.ts';
+import { Info } from '#clients/redis/info.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Slots } from '#replicator/redis/discovery.ts';
 import { withConnection } from '#replicator/redis/endpoint.ts';
-import { Info } from '#replicator/redis/info.ts';
 
 const PROBE_MS = 300;
 

@@ -1,6 +1,6 @@
 /** Reads the function libraries of a source cluster. Each primary has its own, and the target gets all of them. */
 import { type Connection, recordOf } from '#clients/redis/connection.ts';
-import type { Info } from '#replicator/redis/info.ts';
+import type { Info } from '#clients/redis/info.ts';
 
 export interface SourceLibrary {
   readonly address: string;

@@ -1,11 +1,11 @@
 /** Reads the state of a source that belongs to no slot: its function libraries and search indexes. */
 import { printable } from '#base/printable.ts';
 import { hasCode } from '#clients/redis/errors.ts';
+import { Info } from '#clients/redis/info.ts';
 import type { StoredIndex } from '#engine/search/catalog/catalog.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Finding } from '#protocol/replicator/status.ts';
 import { withConnection } from '#replicator/redis/endpoint.ts';
-import { Info } from '#replicator/redis/info.ts';
 import { readIndexes, selectIndexes, type SourceIndex } from './indexes.ts';
 import { findConflict, readLibraries, type SourceLibrary } from './libraries.ts';
 

@@ -13,10 +13,10 @@ import {
   ReplyError,
   TransientError,
 } from '#clients/redis/errors.ts';
-import type { Command, Connection, Value } from './connection.ts';
-import { type Endpoint, logIn } from './endpoint.ts';
+import type { Command, Connection, Value } from '#clients/redis/connection.ts';
+import { type Endpoint, logIn } from '#clients/redis/endpoint.ts';
 import { continues, historyOf, lostPrimary } from './history.ts';
-import { Refusal } from './reply-parser.ts';
+import { Refusal } from '#clients/redis/reply-parser.ts';
 import { discover, parsePrimary, type Primary, type Topology } from './topology.ts';
 
 const RETRY_PERIOD_MS = 60_000;

@@ -1,8 +1,8 @@
 /** Discovers the primaries of a standalone server, a Sentinel setup or a cluster. */
 import { SLOT_COUNT } from '#base/slot.ts';
 import { RefusedError, TransientError } from '#clients/redis/errors.ts';
-import type { Command, Value } from './connection.ts';
-import { type Endpoint, hostOf, logIn } from './endpoint.ts';
+import type { Command, Value } from '#clients/redis/connection.ts';
+import { type Endpoint, hostOf, logIn } from '#clients/redis/endpoint.ts';
 import { type History, historyOf, infoField } from './history.ts';
 
 export interface Primary extends History {
