@@ -2,9 +2,11 @@
  * Detects from a side's INFO counters that its data has changed. Unlike notifications, the counters cannot be lost or
  * switched off, and they include flushes. Expiry is not a change, because it happens on both sides.
  */
+import { infoField } from '#clients/redis/info.ts';
 import type { Client } from './client/client.ts';
-import { historyOf, infoField } from './client/history.ts';
-import { CopyError, orNull, RefusedError } from '#clients/redis/errors.ts';
+import { historyOf } from './client/history.ts';
+import { orNull, RefusedError } from '#clients/redis/errors.ts';
+import { CopyError } from './errors.ts';
 
 /** Numbers of calls by command name, in lower case and without a subcommand. */
 export type Calls = Readonly<Record<string, number>>;
@@ -76,7 +78,7 @@ async function areWrites(
 ): Promise<boolean[]> {
   const command = ['COMMAND', 'INFO', ...names];
   const reply = client.call<([string, string, string[]] | null)[]>(address, 0, command);
-  const specs = await orNull(reply, /^NOPERM/);
+  const specs = await orNull(reply, ({ code }) => code === 'NOPERM');
   if (specs !== null) return specs.map((spec) => spec?.[2].includes('write') === true);
   const { admittedCommands } = await import('#engine/commands/table.ts');
   const table = new Map(admittedCommands(true, '7.3').map((spec) => [spec.name, spec]));

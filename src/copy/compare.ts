@@ -15,7 +15,8 @@ import {
 import type { Endpoint } from '#clients/redis/endpoint.ts';
 import { type History, lostPrimary } from './client/history.ts';
 import { describeKey, type Difference } from './difference.ts';
-import { CopyError, orNull } from '#clients/redis/errors.ts';
+import { orNull } from '#clients/redis/errors.ts';
+import { CopyError } from './errors.ts';
 import { compareLibraries } from './functions.ts';
 import { compareIndexes } from './indexes/indexes.ts';
 import { DEFAULT_PARALLEL, scanKeys } from './scan.ts';

@@ -3,7 +3,8 @@
  * the source is checked between the two. Concurrent writes share one check.
  */
 import type { Client } from './client/client.ts';
-import { CopyError, TransientError } from '#clients/redis/errors.ts';
+import { TransientError } from '#clients/redis/errors.ts';
+import { CopyError } from './errors.ts';
 import { advance, type Losses, sampleOf } from './losses.ts';
 
 /** Rejects unless the reads that have returned so far came from an intact source. */

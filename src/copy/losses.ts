@@ -1,5 +1,5 @@
 /** Detects flushes and evictions from consecutive INFO replies of the source's primaries. Pure. */
-import { infoField } from './client/history.ts';
+import { infoField } from '#clients/redis/info.ts';
 
 interface Counters {
   /** Decreases only if the statistics are reset. */

@@ -1,9 +1,9 @@
 /** Reaches a Holdfast cluster through its platform, because the addresses of members resolve only inside Kubernetes. */
-import { CopyError } from '#clients/redis/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { memberAt, shardsOf } from '#management/model/data/topology.ts';
 import type { DataPlatform } from '#management/platform.ts';
 import type { Endpoint } from '#clients/redis/endpoint.ts';
+import { CopyError } from './errors.ts';
 
 export function memberEndpoint(
   platform: DataPlatform,

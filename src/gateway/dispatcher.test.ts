@@ -183,11 +183,12 @@ test.each([
   [403, 'forbidden', '403 AccessDeniedException'],
 ])('the API server reply %i %s becomes %s', async (status, message, expected) => {
   const users = new Set<unknown>();
+  const details = message.includes('"shop"') ? { name: 'shop' } : {};
   const port = await listen(
     createServer((request, response) => {
       users.add(request.headers['impersonate-user']);
       if (status === 0) response.destroy();
-      else response.writeHead(status).end(JSON.stringify({ message }));
+      else response.writeHead(status).end(JSON.stringify({ message, details }));
     }),
   );
   const backend = kubernetesBackend({

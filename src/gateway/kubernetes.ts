@@ -63,9 +63,10 @@ async function send(client: KubeClient, input: RequestInput): Promise<string> {
       throw unavailable(`the Kubernetes API server is unreachable (${errorCode(error)})`);
     }
     // A proxy, or an API server without the CRD, also returns 404. Only a 404 that names the object proves its absence.
-    if (error.status === 404 && !error.message.endsWith('" not found')) {
+    if (error.status === 404 && error.objectName === '') {
       throw unavailable(`the Kubernetes API server does not serve ${input.path}: check the CRDs`);
     }
+    // The API server reports the denied verb only in its message.
     if (error.status === 403 && error.message.includes('cannot impersonate')) {
       throw accessDenied(
         `${input.impersonate} may not use the gateway: add it to the chart value gateway.callers`,

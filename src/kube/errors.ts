@@ -2,6 +2,7 @@
  * Errors of Kubernetes API requests. Each has a stable `code`: the reason in the server's Status (`NotFound`,
  * `Conflict`, `AlreadyExists`, `Expired`…), or a code defined here.
  */
+import { stringAt } from './object.ts';
 
 /** The API server answered with an error. `code` is its reason; `status` the HTTP status. */
 export class ApiError extends Error {
@@ -9,13 +10,16 @@ export class ApiError extends Error {
   readonly status: number;
   /** From `Retry-After`; 0 if the header is absent. */
   readonly retryAfterMs: number;
+  /** The object that the error is about, from `details.name` of the Status; '' if it names none. */
+  readonly objectName: string;
 
-  constructor(status: number, code: string, message: string, retryAfterMs = 0) {
+  constructor(status: number, code: string, message: string, retryAfterMs = 0, objectName = '') {
     super(message);
     this.name = 'ApiError';
     this.status = status;
     this.code = code;
     this.retryAfterMs = retryAfterMs;
+    this.objectName = objectName;
   }
 }
 
@@ -114,14 +118,16 @@ const REASONS: Readonly<Record<number, string>> = {
 export function apiErrorFrom(status: number, body: string, retryAfter: string): ApiError {
   let reason = REASONS[status] ?? `Http${status}`;
   let message = body.slice(0, 500);
+  let objectName = '';
   try {
     const parsed = JSON.parse(body) as { reason?: unknown; message?: unknown; code?: unknown };
     if (typeof parsed.reason === 'string' && parsed.reason !== '') reason = parsed.reason;
     if (typeof parsed.message === 'string') message = parsed.message;
+    objectName = stringAt(parsed, 'details', 'name');
   } catch {
     // The body is not a Status, for example a proxy's error page. The HTTP status is enough.
   }
   const seconds = Number(retryAfter);
   const retryAfterMs = Number.isFinite(seconds) && seconds > 0 ? seconds * 1000 : 0;
-  return new ApiError(status, reason, message === '' ? reason : message, retryAfterMs);
+  return new ApiError(status, reason, message === '' ? reason : message, retryAfterMs, objectName);
 }

@@ -270,7 +270,7 @@ export const MODULES: Record<string, Module> = {
   },
   'src/management/data': {
     pure: false,
-    may: ['#base', '#kube', '#management', '#protocol/resp', 'node:'],
+    may: ['#base', '#clients/redis', '#kube', '#management', '#protocol/resp', 'node:'],
   },
   'src/management/model': {
     pure: true,

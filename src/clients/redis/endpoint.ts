@@ -1,23 +1,26 @@
-/** Describes how to reach one side of a copy, and opens authenticated connections to its servers. */
-import { once } from 'node:events';
-import { connect, isIP } from 'node:net';
+/** Describes how to reach a standalone server, a Sentinel setup or a cluster, and opens authenticated connections. */
 import { unescape as unescapeUrl } from 'node:querystring';
 import type { Duplex } from 'node:stream';
-import { checkServerIdentity, connect as connectTls, type ConnectionOptions } from 'node:tls';
-import { RefusedError, TransientError } from '#clients/redis/errors.ts';
+import { argumentOf } from './base-connection.ts';
 import { Connection } from './connection.ts';
+import { RefusedError, TransientError } from './errors.ts';
+import { hostOf, openSocket } from './socket.ts';
 
 const CONNECT_TIMEOUT_MS = 10_000;
+const KEEP_ALIVE_MS = 10_000;
 
-export interface Endpoint {
-  /** Identifies the side in messages and in the saved state. */
+export interface Login {
+  readonly user: string;
+  readonly password: string;
+}
+
+export interface Endpoint extends Login {
+  /** Identifies the endpoint in messages and in saved state. */
   readonly label: string;
   /** The addresses from which the primaries are discovered. */
   readonly seeds: readonly string[];
-  readonly user: string;
-  readonly password: string;
   /** Set if the seeds are Sentinels. */
-  readonly sentinel: { readonly masterName: string; readonly password: string } | null;
+  readonly sentinel: { readonly masterName: string; readonly login: Login } | null;
   open(address: string): Promise<Duplex>;
 }
 
@@ -42,9 +45,12 @@ export function urlEndpoint(text: string, access: Access = {}): Endpoint {
     seeds: [seed],
     user: user || unescapeUrl(url.username),
     password,
-    sentinel: masterName === null ? null : { masterName, password: sentinelPassword },
-    open: (address) =>
-      openSocket(address, usesTls ? tlsOptions([address, seed].map(hostOf), ca) : null),
+    sentinel:
+      masterName === null ? null : { masterName, login: { user: '', password: sentinelPassword } },
+    async open(address) {
+      const tls = usesTls ? { ca: ca || undefined, names: [address, seed].map(hostOf) } : null;
+      return (await openSocket(address, tls, CONNECT_TIMEOUT_MS)).setKeepAlive(true, KEEP_ALIVE_MS);
+    },
   };
 }
 
@@ -65,35 +71,6 @@ function parseUrl(text: string): URL {
   return url;
 }
 
-export function hostOf(address: string): string {
-  return address.slice(0, address.lastIndexOf(':')).replace(/^\[|\]$/g, '');
-}
-
-/** A cluster may announce IP addresses, while its certificate has only the name of the seed. */
-function tlsOptions(hosts: readonly string[], ca: string): ConnectionOptions {
-  return {
-    ca: ca || undefined,
-    servername: hosts.find((host) => isIP(host) === 0) ?? '',
-    checkServerIdentity(_, certificate) {
-      const errors = hosts.map((host) => checkServerIdentity(host, certificate));
-      return errors.includes(undefined) ? undefined : errors[0];
-    },
-  };
-}
-
-async function openSocket(address: string, tls: ConnectionOptions | null): Promise<Duplex> {
-  const options = { host: hostOf(address), port: Number(address.split(':').at(-1)) };
-  const socket = tls === null ? connect(options) : connectTls({ ...options, ...tls });
-  try {
-    const signal = AbortSignal.timeout(CONNECT_TIMEOUT_MS);
-    await once(socket, tls === null ? 'connect' : 'secureConnect', { signal });
-    return socket.setNoDelay().setKeepAlive(true, CONNECT_TIMEOUT_MS);
-  } catch (error) {
-    socket.destroy();
-    throw error;
-  }
-}
-
 export async function logIn(endpoint: Endpoint, address: string): Promise<Connection> {
   const { label, user, password } = endpoint;
   const stream = await endpoint.open(address).catch((error: Error) => {
@@ -103,10 +80,19 @@ export async function logIn(endpoint: Endpoint, address: string): Promise<Connec
   if (user === '' && password === '') return connection;
   const words = user === '' ? [password] : [user, password];
   try {
-    await connection.call(['AUTH', ...words.map((word) => Buffer.from(word).toString('latin1'))]);
+    await connection.call(['AUTH', ...words.map(argumentOf)]);
     return connection;
   } catch (error) {
     connection.close();
     throw error;
   }
+}
+
+export async function withConnection<T>(
+  endpoint: Endpoint,
+  address: string,
+  use: (connection: Connection) => Promise<T>,
+): Promise<T> {
+  const connection = await logIn(endpoint, address);
+  return await use(connection).finally(() => connection.close());
 }

@@ -1,6 +1,6 @@
 /** Derives FT.CREATE from the FT.INFO reply of RediSearch, Holdfast, Valkey or MemoryDB, and compares indexes. Pure. */
 import { contrast, quote } from '#base/printable.ts';
-import type { Value } from '#clients/redis/connection.ts';
+import type { Value } from './connection.ts';
 
 interface Field {
   readonly identifier: string;

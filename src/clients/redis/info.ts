@@ -1,5 +1,9 @@
 /** Parses the reply to INFO. */
 
+export function infoField(info: string, name: string): string | undefined {
+  return new RegExp(`^${name}:(.*)`, 'm').exec(info)?.[1];
+}
+
 export class Info {
   readonly #text: string;
 
@@ -9,7 +13,7 @@ export class Info {
 
   /** Returns '' if the field is missing. */
   text(name: string): string {
-    return new RegExp(`^${name}:(.*)`, 'm').exec(this.#text)?.[1] ?? '';
+    return infoField(this.#text, name) ?? '';
   }
 
   number(name: string): number {

@@ -10,6 +10,11 @@ export class Refusal {
   constructor(text: string) {
     this.text = text;
   }
+
+  /** The error prefix, such as `ERR` or `MOVED`. */
+  get code(): string {
+    return this.text.split(' ', 1)[0];
+  }
 }
 
 const MAX_LINE_BYTES = 1024 * 1024;

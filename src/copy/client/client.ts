@@ -4,17 +4,10 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { slotOfKey } from '#base/slot.ts';
-import {
-  CopyError,
-  hasCode,
-  NoDatabaseError,
-  orNull,
-  RefusedError,
-  ReplyError,
-  TransientError,
-} from '#clients/redis/errors.ts';
+import { orNull, RefusedError, ReplyError, TransientError } from '#clients/redis/errors.ts';
 import type { Command, Connection, Value } from '#clients/redis/connection.ts';
 import { type Endpoint, logIn } from '#clients/redis/endpoint.ts';
+import { CopyError, NoDatabaseError } from '#copy/errors.ts';
 import { continues, historyOf, lostPrimary } from './history.ts';
 import { Refusal } from '#clients/redis/reply-parser.ts';
 import { discover, parsePrimary, type Primary, type Topology } from './topology.ts';
@@ -129,8 +122,8 @@ export class Client {
       try {
         return await this.call<T>(address, database, words);
       } catch (error) {
-        if (!hasCode(error, 'ASK')) throw error;
-        const importer = await this.#connection(error.reply.split(' ')[2], database);
+        if (!(error instanceof ReplyError) || error.askAddress === null) throw error;
+        const importer = await this.#connection(error.askAddress, database);
         return (await Promise.all([importer.call(['ASKING']), importer.call<T>(words)]))[1];
       }
     };
@@ -218,6 +211,7 @@ export class Client {
   async #probeLimit(address: string, { database, name }: Key, bytes: number): Promise<number> {
     const fits = async (length: number): Promise<boolean> => {
       const [reply] = await this.#callAll(address, database, [['GETBIT', name, 8 * length - 1]]);
+      // This error has only the generic code ERR.
       return !(reply instanceof Refusal && reply.text.startsWith('ERR bit offset'));
     };
     if (await fits(bytes)) return bytes;
@@ -258,7 +252,7 @@ export class Client {
         throw new TransientError(`${address} has restarted`);
       if (
         database !== 0 &&
-        (await orNull(connection.call(['SELECT', database]), /^ERR /)) === null
+        (await orNull(connection.call(['SELECT', database]), ({ code }) => code === 'ERR')) === null
       ) {
         throw new NoDatabaseError(
           `${this.endpoint.label} has no database ${database}: use a server in standalone mode`,

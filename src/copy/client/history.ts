@@ -1,4 +1,5 @@
 /** Decides from replication IDs whether a server still has the data that another one had earlier. Pure. */
+import { infoField } from '#clients/redis/info.ts';
 
 export interface History {
   readonly address: string;
@@ -12,10 +13,6 @@ export interface History {
   readonly previousEnd: number;
   /** Increases whenever a Holdfast cluster starts to follow, which can replace its data. */
   readonly followingEpoch: number;
-}
-
-export function infoField(info: string, name: string): string | undefined {
-  return new RegExp(`^${name}:([^\\r\\n]*)`, 'm').exec(info)?.[1];
 }
 
 export function historyOf(address: string, info: string): History {

@@ -1,9 +1,9 @@
-/** Discovers the primaries of a standalone server, a Sentinel setup or a cluster. */
-import { SLOT_COUNT } from '#base/slot.ts';
+/** Finds the primaries of one side, and checks that each of them has current data. */
+import { layoutAt, type LayoutFault, primaryOf, type Shard } from '#clients/redis/discovery.ts';
 import { RefusedError, TransientError } from '#clients/redis/errors.ts';
-import type { Command, Value } from '#clients/redis/connection.ts';
-import { type Endpoint, hostOf, logIn } from '#clients/redis/endpoint.ts';
-import { type History, historyOf, infoField } from './history.ts';
+import { type Endpoint, withConnection } from '#clients/redis/endpoint.ts';
+import { Info, infoField } from '#clients/redis/info.ts';
+import { type History, historyOf } from './history.ts';
 
 export interface Primary extends History {
   /** The indexes of the databases that have keys. */
@@ -17,16 +17,18 @@ export interface Primary extends History {
   readonly canExpireFields: boolean;
 }
 
-export interface SlotRange {
-  readonly first: number;
-  readonly last: number;
-  readonly address: string;
-}
-
 export interface Topology {
   readonly primaries: readonly Primary[];
-  readonly ranges: readonly SlotRange[];
+  /** The last slot and the primary of each slot range, in ascending order. */
+  readonly ranges: readonly { readonly last: number; readonly address: string }[];
 }
+
+const FAULTS: Readonly<Record<LayoutFault, (label: string) => Error>> = {
+  UnknownMaster: (label) => new RefusedError(`${label} does not monitor that master`),
+  UnexpectedSentinel: (label) =>
+    new RefusedError(`${label} is a Sentinel: add ?master=NAME to the URL`),
+  UnassignedSlots: (label) => new TransientError(`${label} does not serve all slots`),
+};
 
 /** Uses the first of `seeds` that responds. */
 export async function discover(
@@ -34,10 +36,12 @@ export async function discover(
   [seed, ...others]: readonly string[],
 ): Promise<Topology> {
   try {
-    const ranges = await slotRanges(endpoint, await resolveSentinel(endpoint, seed));
+    const ranges = (await shardsAt(endpoint, seed))
+      .flatMap(({ slots, address }) => slots.map(([, last]) => ({ last, address })))
+      .sort((a, b) => a.last - b.last);
     const addresses = [...new Set(ranges.map(({ address }) => address))];
     const inspect = async (address: string): Promise<Primary> =>
-      parsePrimary(endpoint, address, await ask(endpoint, address, ['INFO']));
+      parsePrimary(endpoint, address, await infoAt(endpoint, address));
     return { ranges, primaries: await Promise.all(addresses.map(inspect)) };
   } catch (error) {
     if (!(error instanceof TransientError) || others.length === 0) throw error;
@@ -45,53 +49,22 @@ export async function discover(
   }
 }
 
-async function ask<T extends Value = string>(
-  endpoint: Endpoint,
-  address: string,
-  command: Command,
-): Promise<T> {
-  const connection = await logIn(endpoint, address);
-  return await connection.call<T>(command).finally(() => connection.close());
+function infoAt(endpoint: Endpoint, address: string): Promise<string> {
+  return withConnection(endpoint, address, (connection) => connection.call(['INFO']));
 }
 
-async function resolveSentinel(endpoint: Endpoint, seed: string): Promise<string> {
-  if (endpoint.sentinel === null) return seed;
-  const { masterName, password } = endpoint.sentinel;
-  const command = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', masterName];
-  const address = await ask<string[] | null>({ ...endpoint, user: '', password }, seed, command);
-  if (address === null) throw new RefusedError(`${endpoint.label} does not monitor that master`);
-  return address.join(':');
-}
-
-async function slotRanges(endpoint: Endpoint, address: string): Promise<SlotRange[]> {
-  const info = await ask(endpoint, address, ['INFO']);
-  if (/^\w+_mode:sentinel/m.test(info)) {
-    throw new RefusedError(`${endpoint.label} is a Sentinel: add ?master=NAME to the URL`);
-  }
-  if (!/^cluster_enabled:1/m.test(info)) {
-    const isConnectedReplica = infoField(info, 'master_link_status') === 'up';
-    const primary = isConnectedReplica ? primaryOf(info) : address;
-    if (isConnectedReplica) {
-      await ask(endpoint, primary, ['INFO']).catch((error: Error) => {
-        throw new TransientError(`${address} is a replica of ${primary}: ${error.message}`);
-      });
-    }
-    return [{ first: 0, last: SLOT_COUNT - 1, address: primary }];
-  }
-  const slots = await ask<[string, string, string[]][]>(endpoint, address, ['CLUSTER', 'SLOTS']);
-  const ranges = slots.map(([first, last, [host, port]]) => ({
-    first: Number(first),
-    last: Number(last),
-    address: `${host || hostOf(address)}:${port}`,
-  }));
-  if (ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0) < SLOT_COUNT) {
-    throw new TransientError(`${endpoint.label} does not serve all slots`);
-  }
-  return ranges.sort((a, b) => a.first - b.first);
-}
-
-function primaryOf(info: string): string {
-  return `${infoField(info, 'master_host')}:${infoField(info, 'master_port')}`;
+/** Follows a Sentinel or a connected replica to its primary. */
+async function shardsAt(endpoint: Endpoint, address: string): Promise<readonly Shard[]> {
+  const layout = await layoutAt(endpoint, address);
+  if (typeof layout === 'string') throw FAULTS[layout](endpoint.label);
+  const { shards, replicaOf } = layout;
+  if (endpoint.sentinel !== null)
+    return await shardsAt({ ...endpoint, sentinel: null }, shards[0].address);
+  if (replicaOf === undefined) return shards;
+  await infoAt(endpoint, replicaOf).catch((error: Error) => {
+    throw new TransientError(`${address} is a replica of ${replicaOf}: ${error.message}`);
+  });
+  return [{ ...shards[0], address: replicaOf }];
 }
 
 function isAtLeast(version: string | undefined, major: number, minor: number): boolean {
@@ -105,7 +78,7 @@ export function parsePrimary(endpoint: Endpoint, address: string, info: string):
   // A replica can be arbitrarily far behind, even if its link is up.
   if (infoField(info, 'role') === 'slave') {
     throw new TransientError(
-      `${address} is a replica and may have old data: use its primary, ${primaryOf(info)}`,
+      `${address} is a replica and may have old data: use its primary, ${primaryOf(new Info(info))}`,
     );
   }
   const databases = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)];

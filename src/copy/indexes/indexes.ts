@@ -25,7 +25,10 @@ async function indexesOf(client: Client): Promise<Map<string, Index>> {
     const names = (listed ?? []).filter((name) => !indexes.has(name));
     if (names.length === 0) continue;
     // RediSearch cannot list aliases.
-    const pairs = await orNull(client.call<string[]>(address, 0, ['FT._ALIASLIST']), /^ERR /);
+    const pairs = await orNull(
+      client.call<string[]>(address, 0, ['FT._ALIASLIST']),
+      ({ code }) => code === 'ERR',
+    );
     for (const name of names) {
       indexes.set(name, {
         definition: definitionOf(await client.call<Value>(address, 0, ['FT.INFO', name])),

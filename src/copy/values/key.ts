@@ -2,7 +2,8 @@
 import { contrast } from '#base/printable.ts';
 import type { Key, KeyAccess, Sides } from '#copy/client/client.ts';
 import type { Difference } from '#copy/difference.ts';
-import { ifSupported, NoDatabaseError, orNull, ReplyError } from '#clients/redis/errors.ts';
+import { ifSupported, orNull, ReplyError } from '#clients/redis/errors.ts';
+import { NoDatabaseError } from '#copy/errors.ts';
 import type { Confirm } from '#copy/guard.ts';
 import { describeHiddenExpiry, hidesFieldExpiry } from './hidden-expiry.ts';
 import { JSON_DOCUMENT } from './json.ts';
@@ -25,8 +26,6 @@ export const TYPES: ReadonlyMap<string, ValueType> = new Map([
 const MAX_DUMP_BYTES = 8 * 1024 * 1024;
 /** The RDB version and the checksum at the end of a payload. */
 const FOOTER_BYTES = 10;
-/** These errors mean that the key has changed since TYPE. */
-const CHANGED = /^(?:WRONGTYPE|NOGROUP) |no such key/;
 /** Holdfast stores a later expiry time as this one, so all later times count as equal. */
 const LATEST_EXPIRY_MS = Number.MAX_SAFE_INTEGER;
 
@@ -87,7 +86,7 @@ export async function compareKey(transfer: Transfer): Promise<Difference | null>
   }
   if (type !== targetType) return { kind: 'type', detail: contrast(type, targetType) };
   for (const side of type === 'hash' ? (['source', 'target'] as const) : []) {
-    if ((await orNull(transfer.hidesFieldExpiry(side), CHANGED)) === true)
+    if ((await orNull(transfer.hidesFieldExpiry(side), hasChanged)) === true)
       return { kind: 'unknown', detail: describeHiddenExpiry(side) };
   }
   const detail = await valueDifference(transfer, type);
@@ -103,7 +102,7 @@ export async function compareKey(transfer: Transfer): Promise<Difference | null>
 async function isExpiring(transfer: Transfer, type: string): Promise<boolean> {
   const leftMs = Number(await transfer.source('PTTL'));
   if (leftMs !== -1 && leftMs <= transfer.graceMs) return true;
-  return type === 'hash' && (await orNull(areAllFieldsExpiring(transfer), CHANGED)) === true;
+  return type === 'hash' && (await orNull(areAllFieldsExpiring(transfer), hasChanged)) === true;
 }
 
 async function valueDifference(transfer: Transfer, type: string): Promise<string | null> {
@@ -113,7 +112,8 @@ async function valueDifference(transfer: Transfer, type: string): Promise<string
     return a === b ? null : 'the DUMP payload differs';
   }
   const comparing = valueType.difference(transfer).then((detail) => ({ detail }));
-  return ((await orNull(comparing, CHANGED)) ?? { detail: 'it changed while it was read' }).detail;
+  return ((await orNull(comparing, hasChanged)) ?? { detail: 'it changed while it was read' })
+    .detail;
 }
 
 async function payloadBody(key: KeyAccess): Promise<string | undefined> {
@@ -154,7 +154,7 @@ async function rebuild(
     await valueType.rebuild({ ...transfer, target });
     await confirm();
     // The staging key is absent if the source has deleted the value meanwhile.
-    if (isStaged && (await orNull(target('RENAME', name), CHANGED)) === null)
+    if (isStaged && (await orNull(target('RENAME', name), hasChanged)) === null)
       await transfer.target('UNLINK');
     if (expiresAtMs > 0) await transfer.target('PEXPIREAT', expiresAtMs);
   } catch (error) {
@@ -174,5 +174,10 @@ async function restore(
   if (payload === null) return false;
   await confirm();
   const restoring = target('RESTORE', Math.max(expiresAtMs, 0), payload, 'REPLACE', 'ABSTTL');
-  return (await orNull(restoring, /^(?:ERR|NOPERM) /)) !== null;
+  return (await orNull(restoring, ({ code }) => code === 'ERR' || code === 'NOPERM')) !== null;
+}
+
+/** Returns true if the key has changed since TYPE. The error for a missing key has only the generic code ERR. */
+function hasChanged({ code, reply }: ReplyError): boolean {
+  return code === 'WRONGTYPE' || code === 'NOGROUP' || reply.includes('no such key');
 }

@@ -3,6 +3,7 @@
  * that may write is sent again only if a member has refused it without running it.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import { ConnectionError } from '#clients/redis/errors.ts';
 import { ApiError } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ObjectStore } from '#kube/store.ts';
@@ -74,7 +75,7 @@ export class DataClient {
   pipeline(member: string, commands: readonly Command[]): Promise<Reply[]> {
     const { pool, database, timeoutMs } = this.#context;
     return pool.use(this.cluster, { member, database }, (connection) =>
-      connection.send(commands, timeoutMs),
+      connection.request(commands, timeoutMs),
     );
   }
 
@@ -83,7 +84,7 @@ export class DataClient {
     const { pool, timeoutMs } = this.#context;
     const destination = { member, database: 0, isDirect: true };
     const [reply] = await pool.use(this.cluster, destination, (connection) =>
-      connection.send([command], timeoutMs),
+      connection.request([command], timeoutMs),
     );
     return reply;
   }
@@ -114,13 +115,14 @@ export class DataClient {
     try {
       const [reply] = await pool.use(this.cluster, { member, database }, (connection) => {
         isSent = true;
-        return connection.send([command], timeoutMs, limits);
+        return connection.request([command], timeoutMs, limits);
       });
       const shard = this.shards.find(({ members }) => members.includes(member));
       return { reply, member, shard: shard?.name ?? '' };
     } catch (error) {
       if (!(error instanceof Error) || isPermanent(error)) throw error;
-      const reason = `no reply from ${member} (${error.message})`;
+      const cause = error instanceof ConnectionError ? error.reason : error.message;
+      const reason = `no reply from ${member} (${cause})`;
       if (!isSent || resend === 'always') return reason;
       throw new ManagementError(
         'timeout',

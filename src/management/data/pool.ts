@@ -3,7 +3,7 @@ import type { KubeObject } from '#kube/object.ts';
 import { ManagementError } from '#management/errors.ts';
 import { errorCodeOf, textOf } from '#management/model/data/reply.ts';
 import type { DataPlatform } from '#management/platform.ts';
-import { type Command, Connection } from './connection.ts';
+import { BoundedConnection, type Command } from './connection.ts';
 
 const CONNECT_TIMEOUT_MS = 5000;
 const IDLE_TIMEOUT_MS = 60_000;
@@ -28,7 +28,7 @@ export class ConnectionPool {
   endReason = '';
   #password: Credentials['password'];
   readonly #platform: DataPlatform;
-  readonly #idle = new Map<Connection, { key: string; timer: NodeJS.Timeout }>();
+  readonly #idle = new Map<BoundedConnection, { key: string; timer: NodeJS.Timeout }>();
 
   constructor(platform: DataPlatform, { user, password }: Credentials) {
     this.#platform = platform;
@@ -40,7 +40,7 @@ export class ConnectionPool {
   async use<Result>(
     cluster: KubeObject,
     destination: Destination,
-    work: (connection: Connection) => Promise<Result>,
+    work: (connection: BoundedConnection) => Promise<Result>,
   ): Promise<Result> {
     const key = [destination.member, destination.database, destination.isDirect].join('/');
     const connection = this.#takeIdle(key) ?? (await this.#open(cluster, destination));
@@ -58,17 +58,18 @@ export class ConnectionPool {
     for (const connection of this.#idle.keys()) this.#discard(connection);
   }
 
-  async #open(cluster: KubeObject, { member, database }: Destination): Promise<Connection> {
+  async #open(cluster: KubeObject, { member, database }: Destination): Promise<BoundedConnection> {
     if (this.endReason !== '') throw new ManagementError('invalid-state', this.endReason);
     const setup: Command[] = [];
     if (this.#password !== null) setup.push(['AUTH', this.user, this.#password]);
     if (database !== 0) setup.push(['SELECT', database]);
-    const connection = await Connection.open(
+    const connection = await BoundedConnection.open(
       this.#platform.connect(cluster, member),
+      member,
       CONNECT_TIMEOUT_MS,
     );
     if (setup.length === 0) return connection;
-    const replies = await connection.send(setup, CONNECT_TIMEOUT_MS);
+    const replies = await connection.request(setup, CONNECT_TIMEOUT_MS);
     const refusal = replies.find(({ kind }) => kind === 'error');
     if (refusal === undefined) return connection;
     connection.close();
@@ -84,15 +85,15 @@ export class ConnectionPool {
     );
   }
 
-  #takeIdle(key: string): Connection | undefined {
+  #takeIdle(key: string): BoundedConnection | undefined {
     for (const [connection, idle] of this.#idle) {
-      if (idle.key === key && connection.isUsable) return this.#remove(connection);
+      if (idle.key === key && connection.isOpen) return this.#remove(connection);
     }
     return undefined;
   }
 
-  #release(connection: Connection, key: string): void {
-    if (this.endReason !== '' || !connection.isUsable) {
+  #release(connection: BoundedConnection, key: string): void {
+    if (this.endReason !== '' || !connection.isOpen) {
       connection.close();
       return;
     }
@@ -102,13 +103,13 @@ export class ConnectionPool {
     if (this.#idle.size > MAX_IDLE_CONNECTIONS) this.#discard(oldest);
   }
 
-  #remove(connection: Connection): Connection {
+  #remove(connection: BoundedConnection): BoundedConnection {
     clearTimeout(this.#idle.get(connection)?.timer);
     this.#idle.delete(connection);
     return connection;
   }
 
-  #discard(connection: Connection): void {
+  #discard(connection: BoundedConnection): void {
     this.#remove(connection).close();
   }
 }

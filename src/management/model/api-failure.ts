@@ -6,6 +6,7 @@ export interface ApiFailure {
   readonly message: string;
 }
 
+/** The API server reports the user and the verb only in its message. */
 const FORBIDDEN =
   /User "(?<user>[^"]*)" cannot (?<verb>\w+) resource "(?<resource>[^"]*)"(?: in API group "(?<group>[^"]*)")?(?: in the namespace "(?<namespace>[^"]*)")?/;
 

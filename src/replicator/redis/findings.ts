@@ -1,10 +1,11 @@
 /** The rules of the preflight check. Sizes are estimates, so only a large excess is an error. */
+import { countSlots } from '#clients/redis/discovery.ts';
 import type { Info } from '#clients/redis/info.ts';
 import { CommandIndex } from '#engine/commands/command-index.ts';
 import { admittedCommands } from '#engine/commands/table.ts';
 import { DATABASE_COUNT } from '#storage/keyspace/databases.ts';
 import type { Finding } from '#protocol/replicator/status.ts';
-import { commonSlots, countSlots, type Slots, type SourceShard } from './discovery.ts';
+import { commonSlots, type Slots, type SourceShard } from './discovery.ts';
 
 export interface InspectedShard extends SourceShard {
   readonly info: Info;

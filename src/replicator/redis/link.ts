@@ -1,6 +1,7 @@
 /** Implements the replica's side of Redis' replication protocol on one connection. */
 import type { Duplex } from 'node:stream';
-import type { Endpoint } from '#clients/redis/endpoint.ts';
+import { argumentOf, encode } from '#clients/redis/base-connection.ts';
+import type { Login } from '#clients/redis/endpoint.ts';
 
 const MAX_LINE_BYTES = 4096;
 const EOF_PREFIX = '$EOF:';
@@ -22,7 +23,7 @@ export class ReplicationLink {
   }
 
   /** The link announces no listening port, so Sentinel can never connect to the replicator or elect it. */
-  async handshake({ user, password }: Pick<Endpoint, 'user' | 'password'>): Promise<void> {
+  async handshake({ user, password }: Login): Promise<void> {
     if (user !== '' || password !== '') await this.#call('AUTH', user || 'default', password);
     await this.#call('REPLCONF', 'capa', 'eof', 'capa', 'psync2');
   }
@@ -98,8 +99,7 @@ export class ReplicationLink {
   }
 
   #send(words: readonly string[]): void {
-    const encoded = words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`);
-    this.#socket.write(`*${words.length}\r\n${encoded.join('')}`);
+    this.#socket.write(encode(words.map(argumentOf)), 'latin1');
   }
 
   async #call(...words: string[]): Promise<string> {

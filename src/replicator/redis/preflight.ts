@@ -6,7 +6,7 @@ import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Finding } from '#protocol/replicator/status.ts';
 import { readDefinitions } from './definitions/read.ts';
 import { discover, type SourceShard } from './discovery.ts';
-import { withConnection } from './endpoint.ts';
+import { withNode } from './endpoint.ts';
 import {
   evaluate,
   type InspectedShard,
@@ -21,7 +21,7 @@ export async function preflight(
   try {
     const { shards } = await discover(source);
     const inspecting = shards.map((shard) =>
-      withConnection(source, shard.address, {}, (connection) => inspect(connection, shard)),
+      withNode(source, shard.address, (connection) => inspect(connection, shard)),
     );
     const inspected = await Promise.all(inspecting);
     const findings = evaluate(inspected, target, source.spool.maxBytes);
@@ -68,7 +68,11 @@ async function inspect(connection: Connection, shard: SourceShard): Promise<Insp
 async function probeReplication(connection: Connection): Promise<string> {
   try {
     await connection.call(['REPLCONF', 'capa', 'eof']);
-    await orNull(connection.call(['PSYNC', '?', 'preflight']), /not an integer|NOMASTERLINK/);
+    await orNull(
+      connection.call(['PSYNC', '?', 'preflight']),
+      // An invalid offset and a disabled command both have the generic code ERR.
+      ({ code, reply }) => code === 'NOMASTERLINK' || reply.includes('not an integer'),
+    );
     return '';
   } catch (error) {
     if (error instanceof ReplyError) return error.message;

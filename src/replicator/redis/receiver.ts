@@ -4,11 +4,12 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Connection } from '#clients/redis/connection.ts';
+import { withConnection } from '#clients/redis/endpoint.ts';
 import { Info } from '#clients/redis/info.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Spool } from '#replicator/spool/spool.ts';
 import { SpoolLog } from '#replicator/spool/spool-log.ts';
-import { endpointOf, withConnection } from './endpoint.ts';
+import { endpointOf } from './endpoint.ts';
 import { ReplicationLink, type ReplicationPoint } from './link.ts';
 import { PrimaryTracker } from './primary-tracker.ts';
 import { cannotResume, sourceDiverged } from './stops.ts';
@@ -79,7 +80,8 @@ export class Receiver {
   /** Replicates from one primary until a connection fails or `signal` aborts. */
   async receive(config: RedisSourceConfig, address: string, signal: AbortSignal): Promise<void> {
     const tracker = new PrimaryTracker(this.history);
-    await withConnection(config, address, { signal }, async (connection) => {
+    const endpoint = await endpointOf(config, address, { signal });
+    await withConnection(endpoint, address, async (connection) => {
       const info = await sample(connection, tracker, 'server');
       const monitor = async (inner: AbortSignal): Promise<void> => {
         for (;;) {
@@ -89,9 +91,9 @@ export class Receiver {
       };
       const replicate = async (inner: AbortSignal): Promise<void> => {
         // The monitor detects a dead primary. The link itself is silent while the spool is full.
-        const endpoint = await endpointOf(config, address, { signal: inner, timeoutMs: 0 });
-        const link = new ReplicationLink(await endpoint.open(address));
-        await link.handshake(endpoint);
+        const untimed = await endpointOf(config, address, { signal: inner, timeoutMs: 0 });
+        const link = new ReplicationLink(await untimed.open(address));
+        await link.handshake(untimed);
         if (Number.parseInt(info.text('valkey_version'), 10) >= 9)
           await link.announceValkeyVersion();
         if (this.origin === null) await this.#receiveSnapshot(link, inner);

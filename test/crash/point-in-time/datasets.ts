@@ -1,8 +1,8 @@
 /** Reads restored data, either from a backup that is loaded into this process or from a running cluster. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Readable } from 'node:stream';
 import type { Redis } from 'ioredis';
+import { invariant } from '#base/invariant.ts';
 import type { Manifest } from '#protocol/backup/manifest.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { slotOfKey } from '#base/slot.ts';
@@ -61,8 +61,11 @@ function loadPart(path: string, nowMs: number): Engine {
 }
 
 async function call(engine: Engine, command: Command): Promise<unknown> {
-  const reader = new ReplyReader(Readable.from([fromLatin1(engine.call(...command))]));
-  return valueOf(await reader.read(NO_LIMITS));
+  const reader = new ReplyReader();
+  reader.feed(fromLatin1(engine.call(...command)));
+  const reply = reader.read(NO_LIMITS);
+  invariant(reply !== null, 'the reply is complete');
+  return valueOf(reply);
 }
 
 /** Converts a reply as ioredis does. */

@@ -191,6 +191,7 @@ function faultOf(thrown: unknown, container: string, server: string): Fault {
   const text = own === undefined || message.includes(own) ? message : `${own}: ${message}`;
   const meaningOf = (): Meaning | undefined => {
     if (/^(Authentication|CredentialUnavailable)/.test(name)) {
+      // The identity SDK keeps the code of the underlying failure only in its message.
       return message.includes('network_error')
         ? { code: 'Unreachable' }
         : { code: 'Denied', advice: NO_TOKEN };

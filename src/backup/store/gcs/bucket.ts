@@ -152,6 +152,7 @@ function faultOf(thrown: unknown, bucket: string, server: string): Fault {
     if (status === 401 || status === 403) return { code: 'Denied', advice: PERMISSIONS };
     if (status !== 404) return undefined;
     if (url.searchParams.has('upload_id')) return { code: 'Failed' };
+    // A missing bucket and a missing object have the same reason, `notFound`.
     const isOfBucket = url.pathname.endsWith('/o') || message.includes('bucket does not exist');
     return isOfBucket
       ? { code: 'NoPlace', advice: `there is no bucket ${bucket} at ${server}` }

@@ -121,6 +121,7 @@ export function faultOf(thrown: unknown, details: BucketDetails): Fault {
 function interpret(error: ServiceError): Interpretation | undefined {
   const { name, message } = error;
   const isKeyError = name.startsWith('KMS.') && !/Throttling|Internal|Timeout/.test(name);
+  // Only the message distinguishes a denied KMS action from a denied S3 action.
   if (isKeyError || (name === 'AccessDenied' && /\bkms:/.test(message))) {
     return { code: 'Denied', advice: KMS };
   }

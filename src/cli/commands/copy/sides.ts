@@ -5,8 +5,9 @@ import { loginOf } from '#cli/commands/connect.ts';
 import { KUBE_OPTIONS, withKube } from '#cli/kube.ts';
 import { CommandError, EXIT, type Flags, type ParsedFlags, UsageError } from '#cli/subcommand.ts';
 import { type Access, type Endpoint, urlEndpoint } from '#clients/redis/endpoint.ts';
+import { CopyError } from '#copy/errors.ts';
 import { memberEndpoint } from '#copy/member-endpoint.ts';
-import { CopyError, RefusedError } from '#clients/redis/errors.ts';
+import { RedisClientError, RefusedError } from '#clients/redis/errors.ts';
 import { DEFAULT_PARALLEL, PAGE_KEYS } from '#copy/scan.ts';
 import { findCluster } from '#management/kube.ts';
 
@@ -73,7 +74,8 @@ export async function withEndpoints(
 
 function rethrow(error: unknown): never {
   const isFileError = error instanceof Error && 'syscall' in error;
-  if (!(error instanceof CopyError) && !isFileError) throw error;
+  const isExpected = error instanceof CopyError || error instanceof RedisClientError;
+  if (!isExpected && !isFileError) throw error;
   throw new CommandError(
     printable(error.message),
     error instanceof RefusedError ? EXIT.usage : EXIT.unknown,

@@ -7,6 +7,7 @@ import type { InputError } from './change.ts';
 import { type Manifest, redactedPaths, redactText } from './redaction.ts';
 import { compactSpec, patchBetween } from './spec.ts';
 
+/** Matches the API server's text, because an `ApiError` has no list of causes. */
 const REJECTED_FIELD = /(?:^|is invalid: \[?)((?:spec|metadata)\.[^\s:]+): (.*)/s;
 
 /** Errors that `stored` also has are left to the API server, whose schema may be newer. */

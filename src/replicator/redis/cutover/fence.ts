@@ -10,7 +10,7 @@ import { Info } from '#clients/redis/info.ts';
 import { FENCE_TOKEN_PREFIX, type RedisSourceConfig } from '#protocol/replicator/config.ts';
 import { Spool } from '#replicator/spool/spool.ts';
 import type { SourceFence } from '#replicator/target/source.ts';
-import { withConnection } from '#replicator/redis/endpoint.ts';
+import { withNode } from '#replicator/redis/endpoint.ts';
 
 const MIN_REPLICAS = 'min-replicas-to-write';
 /** A value of 0 disables the other setting. */
@@ -75,7 +75,7 @@ export class Fence implements SourceFence {
       const replicas: string[] = [];
       try {
         for (const address of primaries) {
-          await withConnection(this.#config, address, {}, async (connection) => {
+          await withNode(this.#config, address, async (connection) => {
             await this.#setOn(connection, address, spool);
             replicas.push(...(await replicasOf(connection)));
           });
@@ -87,7 +87,7 @@ export class Fence implements SourceFence {
       // An unreachable replica delays only the first check, and the report names it.
       const unfenced = replicas.filter((address) => this.#unfencedReplicas.includes(address));
       for (const address of replicas.filter((one) => !unfenced.includes(one))) {
-        await withConnection(this.#config, address, {}, (connection) =>
+        await withNode(this.#config, address, (connection) =>
           this.#setOn(connection, address, spool),
         ).catch(() => unfenced.push(address));
       }
@@ -127,7 +127,7 @@ export class Fence implements SourceFence {
     const entries = Object.entries(this.#originals);
     const results = await Promise.allSettled(
       entries.map(([address, original]) =>
-        withConnection(this.#config, address, {}, async (connection) => {
+        withNode(this.#config, address, async (connection) => {
           // An administrator or a restart may have changed the setting since.
           if ((await settingsOf(connection))[MIN_REPLICAS] !== UNREACHABLE_REPLICAS) return;
           await connection.call(['CONFIG', 'SET', ...Object.entries(original).flat()]);

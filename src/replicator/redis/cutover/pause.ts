@@ -5,7 +5,7 @@ import { orNull } from '#clients/redis/errors.ts';
 import { Info } from '#clients/redis/info.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Slots } from '#replicator/redis/discovery.ts';
-import { withConnection } from '#replicator/redis/endpoint.ts';
+import { withNode } from '#replicator/redis/endpoint.ts';
 
 const PROBE_MS = 300;
 
@@ -17,7 +17,7 @@ export function pauseStateOf(
   address: string,
   slots: Slots,
 ): Promise<PauseState> {
-  return withConnection(config, address, {}, async (connection) => {
+  return withNode(config, address, async (connection) => {
     const info = new Info(await connection.call(['INFO', 'clients']));
     const actions = info.text('paused_actions');
     if (actions !== '') return actions === 'none' ? 'running' : 'paused';

@@ -15,7 +15,10 @@ export async function readIndexes(
   aliases: readonly string[],
 ): Promise<SourceIndex[]> {
   const infoOf = async (name: string): Promise<Value[]> => {
-    const reply = orNull(connection.call<Value[]>(['FT.INFO', name]), /^(?!NOPERM)/);
+    const reply = orNull(
+      connection.call<Value[]>(['FT.INFO', name]),
+      ({ code }) => code !== 'NOPERM',
+    );
     return (await reply) ?? [];
   };
   const names = (await connection.call<string[]>(['FT._LIST'])).toSorted();

@@ -5,7 +5,7 @@ import { Info } from '#clients/redis/info.ts';
 import type { StoredIndex } from '#engine/search/catalog/catalog.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import type { Finding } from '#protocol/replicator/status.ts';
-import { withConnection } from '#replicator/redis/endpoint.ts';
+import { withNode } from '#replicator/redis/endpoint.ts';
 import { readIndexes, selectIndexes, type SourceIndex } from './indexes.ts';
 import { findConflict, readLibraries, type SourceLibrary } from './libraries.ts';
 
@@ -31,7 +31,7 @@ export async function readDefinitions(
       return [];
     });
   const read = (address: string): Promise<[SourceLibrary[], SourceIndex[]]> =>
-    withConnection(config, address, {}, async (connection) => {
+    withNode(config, address, async (connection) => {
       const info = new Info(await connection.call(['INFO', 'memory', 'modules']));
       const hasSearch = info.rows('module').some(({ name }) => name === 'search');
       return [
