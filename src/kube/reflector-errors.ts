@@ -1,5 +1,5 @@
 /** Classifies a Reflector's errors: whether it must list again or only watch again, and after what delay. */
-import type { Backoff } from './backoff.ts';
+import type { Backoff } from '#service/retry/backoff.ts';
 import { ApiError, isForbidden } from './errors.ts';
 
 function rootOf(error: unknown): unknown {

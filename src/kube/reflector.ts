@@ -6,8 +6,8 @@
  * - A deletion that no watch reported is found and reported by the next list.
  * - A list that is forbidden leaves the cache unchanged. `denial` then shows that the cache is out of date.
  */
-import { Backoff, delay, jittered } from './backoff.ts';
-import type { Random } from './backoff.ts';
+import { Backoff, delay, jittered } from '#service/retry/backoff.ts';
+import type { Random } from '#service/retry/backoff.ts';
 import { Cache, trimmed } from './cache.ts';
 import type { Indexer } from './cache.ts';
 import type { KubeClient } from './client.ts';

@@ -9,12 +9,12 @@ const src = join(import.meta.dirname, '../../src');
 const LIBRARIES = [
   'base',
   'api',
-  'kube',
   'monitoring',
   'protocol',
   'storage',
   'engine',
   'service',
+  'kube',
   'clients',
   'backup',
   'control',

@@ -7,7 +7,7 @@ import { Cluster } from 'ioredis';
 import { pino } from 'pino';
 import { afterAll, expect, test } from 'vitest';
 import type { ClusterAccess } from '#protocol/backup/task.ts';
-import { waitFor } from '#service/companion/wait.ts';
+import { waitFor } from '#service/retry/wait.ts';
 import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { openRdb } from '#backup/job/restore-source.ts';
 import { LocalCluster } from '#local/cluster.ts';

@@ -12,7 +12,7 @@ import { BaseBackup } from './base-backup.ts';
 import { LastError } from '#service/companion/last-error.ts';
 import type { ShardArchiver } from './shard-archiver.ts';
 import type { TimelineCache } from './timeline-cache.ts';
-import { pause } from '#service/companion/wait.ts';
+import { pause } from '#service/retry/wait.ts';
 
 const POLL_MS = 250;
 const MAINTENANCE_INTERVAL_MS = 3_600_000;

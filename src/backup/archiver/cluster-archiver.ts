@@ -15,7 +15,7 @@ import type { LoadedConfig } from './config.ts';
 import { type RangeLimits, ShardArchiver } from './shard-archiver.ts';
 import { ShardMembers } from './shard-members.ts';
 import { TimelineCache } from './timeline-cache.ts';
-import { waitFor } from '#service/companion/wait.ts';
+import { waitFor } from '#service/retry/wait.ts';
 
 /** The shards divide this size among their open ranges. */
 const OPEN_RANGES_BYTES = 16 << 20;

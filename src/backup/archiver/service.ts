@@ -5,7 +5,7 @@ import { ClusterArchiver, type Observers } from './cluster-archiver.ts';
 import { loadConfig, type LoadedConfig } from './config.ts';
 import { SplitWatcher } from './split-watcher.ts';
 import { LastError } from '#service/companion/last-error.ts';
-import { pause } from '#service/companion/wait.ts';
+import { pause } from '#service/retry/wait.ts';
 
 /** The files are polled, because Kubernetes replaces them through a symbolic link. */
 const POLL_MS = 250;

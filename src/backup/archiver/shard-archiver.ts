@@ -20,7 +20,7 @@ import { type ChainWriter, isChainDamage } from './chain-writer.ts';
 import { ChainEnd, type EndReason, feedError } from './errors.ts';
 import type { ShardMembers } from './shard-members.ts';
 import { LastError } from '#service/companion/last-error.ts';
-import { pause, waitFor } from '#service/companion/wait.ts';
+import { pause, waitFor } from '#service/retry/wait.ts';
 
 /** A request costs a member far more than an entry, so a reader that has caught up lets entries accumulate. */
 const POLL_MS = 250;

@@ -3,7 +3,7 @@ import type { Logger } from 'pino';
 import type { ArchiverConfig, SplitCheck } from '#protocol/backup/archiver.ts';
 import { switchoverToken } from '#protocol/backup/names.ts';
 import { LastError } from '#service/companion/last-error.ts';
-import { pause } from '#service/companion/wait.ts';
+import { pause } from '#service/retry/wait.ts';
 import { SwitchoverRecord, withRecordStores } from '#backup/switchover/record.ts';
 
 const POLL_MS = 5000;

@@ -6,7 +6,7 @@
  * another replica may already be leading. Expiry is measured on the local clock from the last observed change of the
  * Lease, never from the timestamps in it.
  */
-import { delay, jittered } from '#kube/backoff.ts';
+import { delay, jittered } from '#service/retry/backoff.ts';
 import type { KubeClient } from '#kube/client.ts';
 import { errorCode, isConflict, isNotFound } from '#kube/errors.ts';
 import { pathOf } from '#kube/kinds.ts';

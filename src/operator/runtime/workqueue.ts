@@ -4,8 +4,8 @@
  * with exponential backoff. A successful handler can return a delay after which the key is requeued, unless it is added
  * earlier.
  */
-import { Backoff } from '#kube/backoff.ts';
-import type { Random } from '#kube/backoff.ts';
+import { Backoff } from '#service/retry/backoff.ts';
+import type { Random } from '#service/retry/backoff.ts';
 
 /** Processes a key. Resolves to the requeue delay in milliseconds, or null to wait for the next change. */
 export type Handler = (key: string) => Promise<number | null>;

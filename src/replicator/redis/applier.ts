@@ -1,6 +1,6 @@
 /** Reads the commands of one source shard from the spool, and writes them to the target shards that own their slots. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { waitFor } from '#service/companion/wait.ts';
+import { waitFor } from '#service/retry/wait.ts';
 import { invariant } from '#base/invariant.ts';
 import type { StreamPosition } from '#storage/following/state.ts';
 import type { Problem } from '#protocol/replicator/status.ts';

@@ -1,5 +1,5 @@
 /** Follows Redis or Valkey. The receivers outlive each call, because the source cannot wait for the target. */
-import { waitFor } from '#service/companion/wait.ts';
+import { waitFor } from '#service/retry/wait.ts';
 import { openRdb } from '#backup/job/restore-source.ts';
 import { invariant } from '#base/invariant.ts';
 import type { StreamPosition } from '#storage/following/state.ts';

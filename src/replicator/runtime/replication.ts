@@ -2,7 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Logger } from 'pino';
 import { LastError } from '#service/companion/last-error.ts';
-import { pause, waitFor } from '#service/companion/wait.ts';
+import { pause, waitFor } from '#service/retry/wait.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import { Progress } from '#backup/job/progress.ts';
 import type {

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'pino';
 import { LastError } from '#service/companion/last-error.ts';
-import { pause } from '#service/companion/wait.ts';
+import { pause } from '#service/retry/wait.ts';
 import type { CutoverCheck, CutoverResult, ReplicatorStatus } from '#protocol/replicator/status.ts';
 import type { FenceMode, SourceFactory } from '#replicator/target/source.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';

@@ -1,7 +1,7 @@
 /** Runs one stream for each chain of the source, and adds streams for new shards. */
 import { setMaxListeners } from 'node:events';
 import type { Archive } from '#backup/archive/archive.ts';
-import { pause } from '#service/companion/wait.ts';
+import { pause } from '#service/retry/wait.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { ownsAll } from '#protocol/slots/spans.ts';
 import type { Problem } from '#protocol/replicator/status.ts';

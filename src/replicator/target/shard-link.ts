@@ -4,7 +4,7 @@ import type { NodeClient } from '#clients/admin/client.ts';
 import { NodeClientError } from '#clients/admin/errors.ts';
 import type { ClusterAccess } from '#protocol/backup/task.ts';
 import { LastError } from '#service/companion/last-error.ts';
-import { pause } from '#service/companion/wait.ts';
+import { pause } from '#service/retry/wait.ts';
 import { clientsOf } from '#backup/job/members.ts';
 import type { RefusalCode } from '#storage/following/refusals.ts';
 import type { FollowingReport, StreamPosition } from '#storage/following/state.ts';

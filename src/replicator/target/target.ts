@@ -1,6 +1,6 @@
 /** Gives a source access to the following cluster. Requests wait for the primaries until the signal is aborted. */
 import type { ShardAccess } from '#protocol/backup/task.ts';
-import { pause } from '#service/companion/wait.ts';
+import { pause } from '#service/retry/wait.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import {
   combineKeyDigests,

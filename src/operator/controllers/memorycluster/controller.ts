@@ -3,7 +3,7 @@
  * reconcile.
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import { jittered } from '#kube/backoff.ts';
+import { jittered } from '#service/retry/backoff.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { Warnings } from '#kube/warnings.ts';
 import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';

@@ -2,7 +2,7 @@
  * Reconciles User resources: updates their status and, when a user changes, enqueues the ACLs and clusters that use it.
  */
 import type { UserStatus } from '#api/user.ts';
-import { jittered } from '#kube/backoff.ts';
+import { jittered } from '#service/retry/backoff.ts';
 import { keyOf } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { clustersOfUser, INDEX, parsed } from '#operator/controllers/context.ts';

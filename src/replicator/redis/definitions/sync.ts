@@ -4,7 +4,7 @@
  * whose position describes what each shard holds.
  */
 import { createHash } from 'node:crypto';
-import { pause } from '#service/companion/wait.ts';
+import { pause } from '#service/retry/wait.ts';
 import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
 import { EFFECT, EffectWriter } from '#storage/keyspace/effects/effects.ts';
 import { storedCatalog, type StoredIndex } from '#engine/search/catalog/catalog.ts';

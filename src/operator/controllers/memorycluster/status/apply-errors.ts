@@ -3,7 +3,7 @@
  * object is written or is no longer planned. The write is retried with backoff, or immediately if the planned object
  * changes.
  */
-import { Backoff } from '#kube/backoff.ts';
+import { Backoff } from '#service/retry/backoff.ts';
 import type { ApplyError } from '#operator/controllers/memorycluster/observed.ts';
 
 interface Entry {
