@@ -6,8 +6,9 @@
  * - A deletion that no watch reported is found and reported by the next list.
  * - A list that is forbidden leaves the cache unchanged. `denial` then shows that the cache is out of date.
  */
-import { Backoff, delay, jittered } from '#service/retry/backoff.ts';
+import { Backoff, jittered } from '#service/retry/backoff.ts';
 import type { Random } from '#service/retry/backoff.ts';
+import { pause } from '#service/retry/wait.ts';
 import { Cache, trimmed } from './cache.ts';
 import type { Indexer } from './cache.ts';
 import type { KubeClient } from './client.ts';
@@ -148,7 +149,7 @@ export class Reflector {
         const startedMs = performance.now();
         resourceVersion = await this.#watch(resourceVersion, signal);
         // Avoid a tight loop if the server ends every watch immediately.
-        if (performance.now() - startedMs < 1000) await delay(backoff.nextMs(), signal);
+        if (performance.now() - startedMs < 1000) await pause(backoff.nextMs(), signal);
         else backoff.reset();
       } catch (error) {
         if (signal.aborted) return;
@@ -161,7 +162,7 @@ export class Reflector {
         if (wasDenied || isExpired(error)) resourceVersion = '';
         else if (error instanceof WatchInterrupted) resourceVersion = error.resourceVersion;
         if (backoff.failures === 5) log.warn(fields, 'cannot watch; retrying');
-        await delay(backoffFor(error, backoff), signal);
+        await pause(backoffFor(error, backoff), signal);
       }
     }
   }

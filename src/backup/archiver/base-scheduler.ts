@@ -8,6 +8,7 @@ import type { ArchiverConfig } from '#protocol/backup/archiver.ts';
 import { type Base, type Chain, isSameChain } from '#backup/timeline/chain.ts';
 import { expiredOf } from '#backup/timeline/retention.ts';
 import { blockerOf, coveragesOf, damageAfter, startTimeOf } from '#backup/timeline/windows.ts';
+import { backoffMs } from '#service/retry/backoff.ts';
 import { BaseBackup } from './base-backup.ts';
 import { LastError } from '#service/companion/last-error.ts';
 import type { ShardArchiver } from './shard-archiver.ts';
@@ -45,7 +46,7 @@ export class BaseScheduler {
   #interruptionDueMs = 0;
   #maintenanceDueMs = 0;
   #baseAllowedMs = 0;
-  #retryMs = FIRST_RETRY_MS;
+  #baseFailures = 0;
 
   constructor(host: SchedulerHost, log: Logger) {
     this.#host = host;
@@ -97,11 +98,11 @@ export class BaseScheduler {
       await this.#reloadBases();
       if (this.#isBaseDue()) await this.#takeBase();
       this.baseError.clear();
-      this.#retryMs = FIRST_RETRY_MS;
+      this.#baseFailures = 0;
     } catch (error) {
       this.baseError.set(error);
-      this.#baseAllowedMs = performance.now() + this.#retryMs;
-      this.#retryMs = Math.min(2 * this.#retryMs, MAX_RETRY_MS);
+      const retryMs = backoffMs(this.#baseFailures++, FIRST_RETRY_MS, MAX_RETRY_MS);
+      this.#baseAllowedMs = performance.now() + retryMs;
     } finally {
       this.running = null;
     }

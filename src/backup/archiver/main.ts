@@ -1,10 +1,11 @@
 /**
- * Entry point of the archiver. Its argument is the path of the configuration file (catalog/archiver.ts). It exits with
- * status 2 if it cannot start, and 1 if it is stopped before the last writes are restorable.
+ * Entry point of the archiver. Its argument is the path of the configuration file (protocol/backup/archiver.ts). It
+ * exits with status 2 if it cannot start, and 1 if it is stopped before the last writes are restorable.
  */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { pino } from 'pino';
+import type { Logger } from 'pino';
+import { runProgram } from '#service/companion/program.ts';
 import { ArchiverMetrics } from './metrics.ts';
 import { serve } from '#service/companion/server.ts';
 import { ArchiverService, DRAIN_MS } from './service.ts';
@@ -14,17 +15,13 @@ const EXIT_MS = DRAIN_MS + 2000;
 /** The time to ask the members once more, and to mark the archive as outlived. */
 const MARK_MS = 5000;
 
-const log = pino({ base: null });
-const stopping = new AbortController();
-
-function stop(signal: NodeJS.Signals): void {
-  log.info({ signal }, 'storing the remaining entries before exiting');
-  stopping.abort();
-}
-
 /** Returns the exit status. */
-async function main(path: string | undefined): Promise<number> {
-  if (path === undefined) throw new Error('missing argument: the path of the configuration file');
+async function main(path: string, log: Logger): Promise<number> {
+  const stopping = new AbortController();
+  const stop = (signal: NodeJS.Signals): void => {
+    log.info({ signal }, 'storing the remaining entries before exiting');
+    stopping.abort();
+  };
   const metrics = new ArchiverMetrics();
   const service = new ArchiverService(path, {
     log,
@@ -47,12 +44,4 @@ async function main(path: string | undefined): Promise<number> {
   return 1;
 }
 
-try {
-  process.exit(await main(process.argv.at(2)));
-} catch (error) {
-  log.fatal(
-    { error: error instanceof Error ? error.message : String(error) },
-    'the archiver cannot start',
-  );
-  process.exit(2);
-}
+await runProgram('the archiver cannot start', main);

@@ -1,24 +1,21 @@
 /** Keeps a {@link ClusterArchiver} running as the configuration file describes. An invalid file changes nothing. */
 import { isDeepStrictEqual } from 'node:util';
 import type { ArchiverStatus } from '#protocol/backup/archiver.ts';
+import { ConfigWatcher } from '#service/companion/config-watcher.ts';
 import { ClusterArchiver, type Observers } from './cluster-archiver.ts';
 import { loadConfig, type LoadedConfig } from './config.ts';
 import { SplitWatcher } from './split-watcher.ts';
 import { LastError } from '#service/companion/last-error.ts';
-import { pause } from '#service/retry/wait.ts';
 
-/** The files are polled, because Kubernetes replaces them through a symbolic link. */
 const POLL_MS = 250;
 const RETRY_MS = 1000;
 export const DRAIN_MS = 6000;
 
 export class ArchiverService {
-  config: LoadedConfig;
   /** True once the shutdown has made all committed writes restorable. */
   isDrained = false;
-  readonly #path: string;
+  readonly #watcher: ConfigWatcher<LoadedConfig>;
   readonly #observers: Observers;
-  readonly #configError: LastError;
   readonly #startError: LastError;
   readonly #splitWatcher: SplitWatcher;
   #archiver: ClusterArchiver | null = null;
@@ -26,12 +23,14 @@ export class ArchiverService {
 
   /** Throws if the configuration is invalid. */
   constructor(path: string, observers: Observers) {
-    this.config = loadConfig(path);
-    this.#path = path;
+    this.#watcher = new ConfigWatcher(() => loadConfig(path), observers.log);
     this.#observers = observers;
-    this.#configError = new LastError(observers.log, 'reading the configuration');
     this.#startError = new LastError(observers.log, 'opening the archive');
     this.#splitWatcher = new SplitWatcher(observers.log);
+  }
+
+  get config(): LoadedConfig {
+    return this.#watcher.current;
   }
 
   /** Archives until the signal is aborted, and then stores the remaining entries. Never rejects. */
@@ -39,8 +38,8 @@ export class ArchiverService {
     void this.#splitWatcher.run(() => this.config, signal);
     while (!signal.aborted) {
       if (this.#archiver === null) await this.#start();
-      await pause(this.#archiver === null ? RETRY_MS : POLL_MS, signal);
-      this.#reload();
+      const delayMs = this.#archiver === null ? RETRY_MS : POLL_MS;
+      await this.#watcher.poll(delayMs, signal, (next) => this.#apply(next));
     }
     this.isDrained = (await this.#archiver?.drain(AbortSignal.timeout(DRAIN_MS))) ?? false;
     await this.#archiver?.stop(this.config.memberStopWaitMs);
@@ -48,7 +47,7 @@ export class ArchiverService {
 
   /** Returns null while the archive is being loaded. */
   status(): ArchiverStatus | null {
-    const error = this.#configError.value ?? this.#startError.value;
+    const error = this.#watcher.error.value ?? this.#startError.value;
     const status = this.#archiver?.status();
     const { result: splitCheck } = this.#splitWatcher;
     if (status !== undefined)
@@ -76,16 +75,6 @@ export class ArchiverService {
     }
   }
 
-  #reload(): void {
-    try {
-      const config = loadConfig(this.#path);
-      this.#configError.clear();
-      if (!isDeepStrictEqual(config, this.config)) this.#apply(config);
-    } catch (error) {
-      this.#configError.set(error);
-    }
-  }
-
   #apply(config: LoadedConfig): void {
     this.#observers.log.info('the configuration has changed');
     if (config.archiveVersion === this.config.archiveVersion) {
@@ -97,6 +86,5 @@ export class ArchiverService {
       this.#archiver = null;
       this.#stoppedMs = Date.now();
     }
-    this.config = config;
   }
 }

@@ -10,6 +10,7 @@ import type { ShardAccess } from '#protocol/backup/task.ts';
 import { ByteReader } from '#base/bytes.ts';
 import { parseSlotRange, type SlotRange } from '#base/slot.ts';
 import { decodeSlots } from '#protocol/slots/descriptor.ts';
+import { retry } from '#service/retry/retry.ts';
 import type { SnapshotHead } from '#storage/snapshot/format.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { BackupJobError } from './errors.ts';
@@ -175,17 +176,11 @@ export class ShardSource {
     offset: number,
     maxBytes = CHUNK_BYTES,
   ): Promise<Uint8Array> {
-    const deadlineMs = performance.now() + UNREACHABLE_TIMEOUT_MS;
-    for (;;) {
-      try {
-        const bytes = await client.snapshotPiece(index, offset, maxBytes);
-        if (bytes.length > 0) return bytes;
-        throw new NodeClientError('SnapshotGone', `no bytes at ${offset}`);
-      } catch (error) {
-        if (!isUnreachable(error) || performance.now() > deadlineMs) throw error;
-        await sleep(POLL_INTERVAL_MS);
-      }
-    }
+    const bytes = await retry(isUnreachable, UNREACHABLE_TIMEOUT_MS, () =>
+      client.snapshotPiece(index, offset, maxBytes),
+    );
+    if (bytes.length === 0) throw new NodeClientError('SnapshotGone', `no bytes at ${offset}`);
+    return bytes;
   }
 
   /** Requests a checkpoint. Returns null if the member is unreachable or no longer the primary. */

@@ -3,11 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeClient } from '#clients/admin/client.ts';
 import { isUnreachable, NodeClientError } from '#clients/admin/errors.ts';
 import type { ShardAccess } from '#protocol/backup/task.ts';
+import { retry } from '#service/retry/retry.ts';
 import { BackupJobError } from './errors.ts';
 
 /** If a member is unreachable for this long, the restore fails and must start over. */
 const UNREACHABLE_TIMEOUT_MS = 60_000;
-const POLL_INTERVAL_MS = 250;
 const FINISH_POLL_MS = 25;
 /** Each shard has up to three buffers of this size: one in flight, one full and one being filled. */
 const CHUNK_BYTES = 1 << 20;
@@ -132,14 +132,6 @@ async function put(
   });
 }
 
-async function retryWhileUnreachable<T>(attempt: () => Promise<T>): Promise<T> {
-  const deadlineMs = performance.now() + UNREACHABLE_TIMEOUT_MS;
-  for (;;) {
-    try {
-      return await attempt();
-    } catch (error) {
-      if (!isUnreachable(error) || performance.now() > deadlineMs) throw error;
-      await sleep(POLL_INTERVAL_MS);
-    }
-  }
+function retryWhileUnreachable<T>(attempt: () => Promise<T>): Promise<T> {
+  return retry(isUnreachable, UNREACHABLE_TIMEOUT_MS, attempt);
 }

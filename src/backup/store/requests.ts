@@ -1,10 +1,12 @@
 /** Runs the requests to one bucket, retries transient failures and translates errors. */
-import { setTimeout as delay } from 'node:timers/promises';
+import { backoffMs } from '#service/retry/backoff.ts';
+import { pause } from '#service/retry/wait.ts';
 import { type Fault, requestError } from './remote-errors.ts';
 import { StoreError } from './store.ts';
 
 /** How long a failed request is retried if the bucket has responded before. */
 const RETRY_MS = 60_000;
+const FIRST_PAUSE_MS = 250;
 const LONGEST_PAUSE_MS = 8000;
 /** The time limits of one request, for SDKs that have no socket timeout. A download continues where it stopped. */
 export const REQUEST_MS = 45_000;
@@ -33,7 +35,7 @@ export class Requests {
     const { location, faultOf, firstAttempts } = this.#options;
     let untilMs: number | undefined;
     for (let attempt = 1; ; attempt++) {
-      const pauseMs = Math.min(125 * 2 ** attempt, LONGEST_PAUSE_MS);
+      const pauseMs = backoffMs(attempt - 1, FIRST_PAUSE_MS, LONGEST_PAUSE_MS);
       try {
         const answer = await call();
         this.#hasAnswered = true;
@@ -51,7 +53,7 @@ export class Requests {
         if (!isTransient || !mayWait || signal?.aborted === true) throw error;
       }
       // After an abort, the next call throws.
-      await delay(pauseMs, undefined, signal && { signal }).catch(() => undefined);
+      await pause(pauseMs, signal);
     }
   }
 }

@@ -2,18 +2,17 @@
  * Routes commands to the primaries of one side. Unlike a client library, it never sends a command again after a lost
  * connection: a repeated RPUSH would corrupt a value. Callers repeat a whole key with {@link retrying}.
  */
-import { setTimeout as delay } from 'node:timers/promises';
 import { slotOfKey } from '#base/slot.ts';
 import { orNull, RefusedError, ReplyError, TransientError } from '#clients/redis/errors.ts';
 import type { Command, Connection, Value } from '#clients/redis/connection.ts';
 import { type Endpoint, logIn } from '#clients/redis/endpoint.ts';
 import { CopyError, NoDatabaseError } from '#copy/errors.ts';
+import { retry } from '#service/retry/retry.ts';
 import { continues, historyOf, lostPrimary } from './history.ts';
 import { Refusal } from '#clients/redis/reply-parser.ts';
 import { discover, parsePrimary, type Primary, type Topology } from './topology.ts';
 
 const RETRY_PERIOD_MS = 60_000;
-const RETRY_DELAY_MS = 250;
 /** The lowest `proto-max-bulk-len` that a server accepts. */
 const MIN_LIMIT_BYTES = 1024 * 1024;
 
@@ -294,15 +293,10 @@ export async function refreshBoth({ source, target }: Sides): Promise<void> {
 }
 
 /** Repeats idempotent `work` through failovers and slot migrations. */
-export async function retrying<T>(sides: Sides, work: () => Promise<T>): Promise<T> {
-  for (let deadlineMs: number | null = null; ; ) {
-    try {
-      if (deadlineMs !== null) await refreshBoth(sides);
-      return await work();
-    } catch (error) {
-      deadlineMs ??= performance.now() + RETRY_PERIOD_MS;
-      if (!(error instanceof TransientError) || performance.now() > deadlineMs) throw error;
-      await delay(RETRY_DELAY_MS);
-    }
-  }
+export function retrying<T>(sides: Sides, work: () => Promise<T>): Promise<T> {
+  const isTransient = (error: unknown): boolean => error instanceof TransientError;
+  return retry(isTransient, RETRY_PERIOD_MS, async (isRetry) => {
+    if (isRetry) await refreshBoth(sides);
+    return await work();
+  });
 }

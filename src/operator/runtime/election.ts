@@ -6,12 +6,13 @@
  * another replica may already be leading. Expiry is measured on the local clock from the last observed change of the
  * Lease, never from the timestamps in it.
  */
-import { delay, jittered } from '#service/retry/backoff.ts';
+import { jittered } from '#service/retry/backoff.ts';
 import type { KubeClient } from '#kube/client.ts';
 import { errorCode, isConflict, isNotFound } from '#kube/errors.ts';
 import { pathOf } from '#kube/kinds.ts';
 import { numberAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
+import { pause } from '#service/retry/wait.ts';
 
 export interface ElectionOptions {
   readonly client: KubeClient;
@@ -93,7 +94,7 @@ export class Election {
           this.#options.onElected();
         }
       }
-      await delay(jittered(this.#retryMs, 0.1), signal);
+      await pause(jittered(this.#retryMs, 0.1), signal);
     }
     if (this.#watchdog !== null) clearTimeout(this.#watchdog);
   }

@@ -2,6 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Logger } from 'pino';
 import { LastError } from '#service/companion/last-error.ts';
+import { backoffMs } from '#service/retry/backoff.ts';
 import { pause, waitFor } from '#service/retry/wait.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import { Progress } from '#backup/job/progress.ts';
@@ -205,7 +206,7 @@ export class Replication {
     if (reason === null || this.#phase === 'demoting') {
       this.#error.set(error);
       return await this.#waitForChange(
-        Math.min(RETRY_MS * 2 ** this.#copyAttempts, LONGEST_COPY_RETRY_MS),
+        backoffMs(this.#copyAttempts, RETRY_MS, LONGEST_COPY_RETRY_MS),
         signal,
       );
     }

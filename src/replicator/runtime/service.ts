@@ -1,9 +1,7 @@
 /** Keeps a {@link Replication} running as the configuration file describes. An invalid file changes nothing. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'pino';
-import { LastError } from '#service/companion/last-error.ts';
-import { pause } from '#service/retry/wait.ts';
+import { ConfigWatcher } from '#service/companion/config-watcher.ts';
 import type { CutoverCheck, CutoverResult, ReplicatorStatus } from '#protocol/replicator/status.ts';
 import type { FenceMode, SourceFactory } from '#replicator/target/source.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';
@@ -24,24 +22,24 @@ const UNAUTHORIZED: CutoverResult = {
 };
 
 export class ReplicatorService {
-  config: LoadedConfig;
   readonly routes = new Map<string, (token: string) => Promise<object>>([
     ['/cutover', (token) => this.cutover(token)],
     ['/fence', (token) => this.fence(token)],
     ['/unfence', (token) => this.unfence(token)],
   ]);
-  readonly #path: string;
-  readonly #configError: LastError;
+  readonly #watcher: ConfigWatcher<LoadedConfig>;
   readonly #create: () => Replication;
   #replication: Replication;
 
   /** Throws if the configuration is invalid. */
   constructor(path: string, createSource: SourceFactory, log: Logger) {
-    this.config = loadConfig(path);
-    this.#path = path;
-    this.#configError = new LastError(log, 'reading the configuration');
+    this.#watcher = new ConfigWatcher(() => loadConfig(path), log);
     this.#create = () => new Replication(this.config, createSource, log);
     this.#replication = this.#create();
+  }
+
+  get config(): LoadedConfig {
+    return this.#watcher.current;
   }
 
   /** Runs until the signal is aborted. Two replications never overlap, because they would share the spool. */
@@ -59,7 +57,7 @@ export class ReplicatorService {
 
   status(): ReplicatorStatus {
     const status = this.#replication.status();
-    return { ...status, error: status.error ?? this.#configError.value };
+    return { ...status, error: status.error ?? this.#watcher.error.value };
   }
 
   /** With a token, the check fences a source that is idle. */
@@ -107,14 +105,7 @@ export class ReplicatorService {
       this.config.sourceVersion === this.#replication.config.sourceVersion
     ) {
       this.#replication.config = this.config;
-      await pause(POLL_MS, signal);
-      try {
-        const config = loadConfig(this.#path);
-        if (!isDeepStrictEqual(config, this.config)) this.config = config;
-        this.#configError.clear();
-      } catch (error) {
-        this.#configError.set(error);
-      }
+      await this.#watcher.poll(POLL_MS, signal);
     }
   }
 }

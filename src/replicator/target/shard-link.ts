@@ -4,6 +4,7 @@ import type { NodeClient } from '#clients/admin/client.ts';
 import { NodeClientError } from '#clients/admin/errors.ts';
 import type { ClusterAccess } from '#protocol/backup/task.ts';
 import { LastError } from '#service/companion/last-error.ts';
+import { backoffMs } from '#service/retry/backoff.ts';
 import { pause } from '#service/retry/wait.ts';
 import { clientsOf } from '#backup/job/members.ts';
 import type { RefusalCode } from '#storage/following/refusals.ts';
@@ -65,7 +66,8 @@ export class ShardLink {
 
   /** The request must be safe to repeat. Rejects if the primary refuses it permanently, or the signal is aborted. */
   async call<T>(request: (primary: NodeClient) => Promise<T>): Promise<T> {
-    for (let delayMs = FIRST_RETRY_MS; ; delayMs = Math.min(2 * delayMs, LONGEST_RETRY_MS)) {
+    for (let failures = 0; ; failures++) {
+      const delayMs = backoffMs(failures, FIRST_RETRY_MS, LONGEST_RETRY_MS);
       this.#signal.throwIfAborted();
       const clients = this.#currentClients();
       const member = this.#primary % clients.length;

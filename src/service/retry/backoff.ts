@@ -1,12 +1,14 @@
-/** Computes retry delays with jitter, so that simultaneous failures are not retried simultaneously. */
+/** Computes retry delays. With jitter, simultaneous failures are not retried simultaneously. */
 
 /** Returns a number in [0, 1). */
 export type Random = () => number;
 
-/**
- * Exponential backoff that doubles from `firstMs` up to `maxMs`. Each delay is random between 50% and 100% of that
- * value. Reset it on success.
- */
+/** Returns `firstMs`, doubled for each earlier failure, but at most `maxMs`. */
+export function backoffMs(earlierFailures: number, firstMs: number, maxMs: number): number {
+  return Math.min(firstMs * 2 ** Math.min(earlierFailures, 30), maxMs);
+}
+
+/** Counts failures, and returns random delays between 50% and 100% of {@link backoffMs}. Reset it on success. */
 export class Backoff {
   readonly #firstMs: number;
   readonly #maxMs: number;
@@ -26,8 +28,7 @@ export class Backoff {
 
   /** The next wait in milliseconds, at least `atLeastMs` (a server's Retry-After). */
   nextMs(atLeastMs = 0): number {
-    const ceiling = Math.min(this.#maxMs, this.#firstMs * 2 ** Math.min(this.#failures, 30));
-    this.#failures++;
+    const ceiling = backoffMs(this.#failures++, this.#firstMs, this.#maxMs);
     return Math.max(atLeastMs, Math.round(ceiling * (0.5 + 0.5 * this.#random())));
   }
 
@@ -39,21 +40,4 @@ export class Backoff {
 /** Returns `ms`, randomly changed by up to `fraction` of it in either direction. */
 export function jittered(ms: number, fraction = 0.2, random: Random = Math.random): number {
   return Math.round(ms * (1 - fraction + 2 * fraction * random()));
-}
-
-/** Resolves after `ms`, or at once when `signal` is aborted. */
-export function delay(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) {
-      resolve();
-      return;
-    }
-    const done = (): void => {
-      clearTimeout(timer);
-      signal.removeEventListener('abort', done);
-      resolve();
-    };
-    const timer = setTimeout(done, ms);
-    signal.addEventListener('abort', done, { once: true });
-  });
 }

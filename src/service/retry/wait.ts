@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const POLL_MS = 25;
 
-export async function pause(durationMs: number, signal: AbortSignal): Promise<void> {
+export async function pause(durationMs: number, signal?: AbortSignal): Promise<void> {
   await sleep(durationMs, undefined, { signal }).catch(() => undefined);
 }
 
