@@ -1,5 +1,6 @@
 /** Builds the HELP subcommand of a container command, with the same reply format as Redis. */
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
+import { defineCommand } from './define.ts';
 import type { AclCategory, CommandGroup, CommandSpec } from './spec.ts';
 
 /** The properties of the container that {@link helpOf} needs. */
@@ -16,7 +17,7 @@ export interface HelpOptions {
 /** Creates the spec of a container's HELP subcommand. */
 export function helpOf({ container, group, since, categories, lines }: HelpOptions): CommandSpec {
   const name = container.toUpperCase();
-  return {
+  return defineCommand({
     name: 'help',
     arity: 2,
     group,
@@ -29,7 +30,7 @@ export function helpOf({ container, group, since, categories, lines }: HelpOptio
     scope: 'none',
     helpLines: lines,
     run: ({ reply }) => writeHelp(reply, name, lines),
-  };
+  });
 }
 
 /** Returns a copy of `container` with more HELP lines, in which `added` replace or follow its subcommands. */
@@ -48,7 +49,7 @@ export function withSubcommands(
         lines: [...spec.helpLines, ...moreLines],
       });
     });
-  return { ...container, subcommands: [...kept, ...added] };
+  return defineCommand({ ...container, subcommands: [...kept, ...added] });
 }
 
 /** Writes the HELP reply. `name` is the container's name in uppercase. */

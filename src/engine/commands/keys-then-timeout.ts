@@ -1,4 +1,5 @@
 /** The key spec and argument docs for commands such as BLPOP and BZPOPMIN, which take keys followed by a timeout. */
+import { KEYS } from './define.ts';
 import type { ArgumentDoc, KeySpec } from './spec.ts';
 
 export const KEYS_THEN_TIMEOUT: readonly KeySpec[] = [
@@ -10,6 +11,6 @@ export const KEYS_THEN_TIMEOUT: readonly KeySpec[] = [
 ];
 
 export const KEYS_THEN_TIMEOUT_ARGUMENTS: readonly ArgumentDoc[] = [
-  { name: 'key', type: 'key', keySpecIndex: 0, flags: ['multiple'] },
+  KEYS,
   { name: 'timeout', type: 'double' },
 ];

@@ -198,35 +198,35 @@ export interface CommandSpec {
   readonly arity: number;
   readonly group: CommandGroup;
   readonly since: string;
-  readonly deprecated?: { readonly since: string; readonly replacedBy: string };
+  readonly deprecated?: { readonly since: string; readonly replacedBy: string } | undefined;
   readonly summary: string;
   readonly complexity: string;
   readonly flags: readonly CommandFlag[];
   readonly categories: readonly AclCategory[];
   readonly keys: readonly KeySpec[];
-  readonly channels?: ChannelSpec;
+  readonly channels?: ChannelSpec | undefined;
   readonly scope: ReplyScope;
   /**
    * The format level of the data that the command can create. The command is rejected until every member of the shard
    * can read that level.
    */
-  readonly formatLevel?: 2 | 3 | 6;
-  readonly arguments?: readonly ArgumentDoc[];
-  readonly tips?: readonly string[];
+  readonly formatLevel?: 2 | 3 | 6 | undefined;
+  readonly arguments?: readonly ArgumentDoc[] | undefined;
+  readonly tips?: readonly string[] | undefined;
   /** The text of a HELP subcommand. */
-  readonly helpLines?: readonly string[];
+  readonly helpLines?: readonly string[] | undefined;
   /** Returns true if argument `i` is a secret, which command logs then replace with `(redacted)`. */
-  readonly hides?: (args: Arguments, i: number) => boolean;
+  readonly hides?: ((args: Arguments, i: number) => boolean) | undefined;
   /** The command exists only on members that run with `enable-test-commands`. */
-  readonly forTests?: true;
+  readonly forTests?: true | undefined;
   /**
    * The subcommands of a container such as CLIENT or CLUSTER. A container has a `run` only if it can be called without
    * a subcommand, like COMMAND.
    */
-  readonly subcommands?: readonly CommandSpec[];
+  readonly subcommands?: readonly CommandSpec[] | undefined;
   /**
    * Checks the arguments, then reads and changes the keyspace and writes exactly one reply. Must not throw
    * for anything a client can send.
    */
-  readonly run?: (context: CommandContext) => void;
+  readonly run?: ((context: CommandContext) => void) | undefined;
 }

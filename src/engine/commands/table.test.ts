@@ -4,8 +4,9 @@ import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
 import type { CommandSpec, KeySpec } from '#engine/commands/spec.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 import { accessOf, CommandIndex } from './command-index.ts';
+import { defineCommand } from './define.ts';
 import type { CheckedCommand } from './permissions.ts';
-import { COMMANDS } from './table.ts';
+import { admittedCommands, COMMANDS } from './table.ts';
 import { findRedisCommand } from './unsupported-commands.ts';
 
 const index = new CommandIndex(COMMANDS);
@@ -24,6 +25,16 @@ test('every command is found by name in any case, and other names are not', () =
   for (const name of ['', 'ge', 'gett', 'nosuch', 'g\x05t', '\xe7\xe5\xf4']) {
     expect(index.find(Arguments.of(name))).toBeUndefined();
   }
+});
+
+test('all specs have the same properties in the same order, which gives them one hidden class', () => {
+  const specs = [...COMMANDS, ...admittedCommands(false, '7.3')].flatMap((spec) => [
+    spec,
+    ...(spec.subcommands ?? []),
+  ]);
+  const expected = Object.keys(defineCommand(COMMANDS[0])).join();
+  const others = specs.filter((spec) => Object.keys(spec).join() !== expected);
+  expect(others.map(({ name }) => name)).toEqual([]);
 });
 
 test('every command has a run function or subcommands, and declares its reply scope', () => {

@@ -20,6 +20,7 @@ import { ping } from './connection/ping.ts';
 import { quit } from './connection/quit.ts';
 import { reset } from './connection/reset.ts';
 import { select } from './connection/select.ts';
+import { defineCommand } from './define.ts';
 import { copy } from './generic/copy.ts';
 import { dbsize } from './generic/dbsize.ts';
 import { del } from './generic/del.ts';
@@ -505,5 +506,5 @@ export function admittedCommands(
 function withoutTestSubcommands(spec: CommandSpec): CommandSpec {
   const { subcommands = [] } = spec;
   const kept = subcommands.filter(({ forTests }) => forTests !== true);
-  return kept.length === subcommands.length ? spec : { ...spec, subcommands: kept };
+  return kept.length === subcommands.length ? spec : defineCommand({ ...spec, subcommands: kept });
 }

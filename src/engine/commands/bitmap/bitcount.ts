@@ -1,5 +1,6 @@
 /** Implements BITCOUNT, which counts the 1 bits in a string or in a range of it. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { bitmapCommand, KEY, oneKey, pureToken } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findString } from '#engine/commands/string/find-string.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { bitRangeIn, isBitRangeReversed, readBitRange } from './bit-range.ts';
@@ -29,19 +30,16 @@ function run(context: CommandContext): void {
   reply.integer(all - countInByte(before) - countInByte(after));
 }
 
-export const bitcount: CommandSpec = {
+export const bitcount = bitmapCommand({
   name: 'bitcount',
   arity: -2,
-  group: 'bitmap',
   since: '2.6.0',
   summary: 'Counts the 1 bits in a string or in a range of it.',
   complexity: 'O(N), N = bytes scanned',
   flags: ['readonly'],
-  categories: ['bitmap', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     {
       name: 'range',
       type: 'block',
@@ -54,13 +52,10 @@ export const bitcount: CommandSpec = {
           type: 'oneof',
           since: '7.0.0',
           flags: ['optional'],
-          arguments: [
-            { name: 'byte', type: 'pure-token', token: 'BYTE' },
-            { name: 'bit', type: 'pure-token', token: 'BIT' },
-          ],
+          arguments: [pureToken('BYTE'), pureToken('BIT')],
         },
       ],
     },
   ],
   run,
-};
+});

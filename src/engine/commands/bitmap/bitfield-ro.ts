@@ -1,24 +1,22 @@
 /** Implements BITFIELD_RO, which reads integer fields inside a string. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { bitmapCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { runBitfield } from './bitfield-operations.ts';
 
 function run(context: CommandContext): void {
   runBitfield(context, true);
 }
 
-export const bitfieldRo: CommandSpec = {
+export const bitfieldRo = bitmapCommand({
   name: 'bitfield_ro',
   arity: -2,
-  group: 'bitmap',
   since: '6.0.0',
   summary: 'Returns integer fields of up to 64 bits from a string.',
   complexity: 'O(1) per operation',
   flags: ['readonly', 'fast'],
-  categories: ['bitmap', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     {
       name: 'get-block',
       type: 'block',
@@ -31,4 +29,4 @@ export const bitfieldRo: CommandSpec = {
     },
   ],
   run,
-};
+});

@@ -1,20 +1,19 @@
 /** Implements BITFIELD, which reads and changes integer fields inside a string. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { bitmapCommand, KEY, pureToken } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { onlyReads, runBitfield } from './bitfield-operations.ts';
 
 function run(context: CommandContext): void {
   runBitfield(context, false);
 }
 
-export const bitfield: CommandSpec = {
+export const bitfield = bitmapCommand({
   name: 'bitfield',
   arity: -2,
-  group: 'bitmap',
   since: '3.2.0',
   summary: 'Reads, sets and increments integer fields of up to 64 bits in a string.',
   complexity: 'O(1) per operation',
   flags: ['write', 'denyoom'],
-  categories: ['bitmap', 'write'],
   keys: [
     {
       flags: ['RW', 'access', 'update', 'variable_flags'],
@@ -24,9 +23,8 @@ export const bitfield: CommandSpec = {
       notes: 'written only by SET and INCRBY',
     },
   ],
-  scope: 'keys',
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     {
       name: 'operation',
       type: 'oneof',
@@ -50,11 +48,7 @@ export const bitfield: CommandSpec = {
               type: 'oneof',
               token: 'OVERFLOW',
               flags: ['optional'],
-              arguments: [
-                { name: 'wrap', type: 'pure-token', token: 'WRAP' },
-                { name: 'sat', type: 'pure-token', token: 'SAT' },
-                { name: 'fail', type: 'pure-token', token: 'FAIL' },
-              ],
+              arguments: [pureToken('WRAP'), pureToken('SAT'), pureToken('FAIL')],
             },
             {
               name: 'write-operation',
@@ -88,4 +82,4 @@ export const bitfield: CommandSpec = {
     },
   ],
   run,
-};
+});

@@ -1,8 +1,9 @@
 /** Implements BITOP, which stores a bitwise combination of strings in a key. Redis 8.2 added four operations. */
 import { viewOf } from '#base/copy.ts';
+import { bitmapCommand, defineCommand, oneKey, remainingKeys } from '#engine/commands/define.ts';
 import { mayWrite } from '#engine/commands/memory-limits.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { ArgumentDoc, CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { ArgumentDoc, CommandContext } from '#engine/commands/spec.ts';
 import { findString } from '#engine/commands/string/find-string.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
@@ -120,27 +121,21 @@ function argumentsFor(operations: readonly Operation[]): ArgumentDoc[] {
   ];
 }
 
-export const bitop: CommandSpec = {
+export const bitop = bitmapCommand({
   name: 'bitop',
   arity: -4,
-  group: 'bitmap',
   since: '2.6.0',
   summary: 'Stores the bitwise AND, OR, XOR or NOT of strings in a key.',
   complexity: 'O(N), N = bytes of all sources',
   flags: ['write', 'denyoom'],
-  categories: ['bitmap', 'write'],
-  keys: [
-    { flags: ['OW', 'update'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } },
-    { flags: ['RO', 'access'], begin: { index: 3 }, find: { last: -1, step: 1, limit: 0 } },
-  ],
-  scope: 'keys',
+  keys: [oneKey(2, ['OW', 'update']), remainingKeys(3, ['RO', 'access'])],
   arguments: argumentsFor(OPERATIONS),
   run: (context) => run(context, OPERATIONS),
-};
+});
 
-export const laterBitop: CommandSpec = {
+export const laterBitop = defineCommand({
   ...bitop,
   summary: 'Stores a bitwise combination of strings in a key.',
   arguments: argumentsFor(ALL_OPERATIONS),
   run: (context) => run(context, ALL_OPERATIONS),
-};
+});

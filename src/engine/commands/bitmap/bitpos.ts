@@ -1,6 +1,7 @@
 /** Implements BITPOS, which finds the first 1 or 0 bit in a string or in a range of it. */
 import type { ByteRange } from '#base/byte-range.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { bitmapCommand, KEY, oneKey, pureToken } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findString } from '#engine/commands/string/find-string.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { bitRangeIn, readBitRange } from './bit-range.ts';
@@ -51,19 +52,16 @@ function within(at: number, last: number): number {
   return at <= last ? at : -1;
 }
 
-export const bitpos: CommandSpec = {
+export const bitpos = bitmapCommand({
   name: 'bitpos',
   arity: -3,
-  group: 'bitmap',
   since: '2.8.7',
   summary: 'Returns the offset of the first 1 or 0 bit in a string.',
   complexity: 'O(N), N = bytes scanned',
   flags: ['readonly'],
-  categories: ['bitmap', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'bit', type: 'integer' },
     {
       name: 'range',
@@ -82,10 +80,7 @@ export const bitpos: CommandSpec = {
               type: 'oneof',
               since: '7.0.0',
               flags: ['optional'],
-              arguments: [
-                { name: 'byte', type: 'pure-token', token: 'BYTE' },
-                { name: 'bit', type: 'pure-token', token: 'BIT' },
-              ],
+              arguments: [pureToken('BYTE'), pureToken('BIT')],
             },
           ],
         },
@@ -93,4 +88,4 @@ export const bitpos: CommandSpec = {
     },
   ],
   run,
-};
+});

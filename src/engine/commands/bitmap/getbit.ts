@@ -1,5 +1,6 @@
 /** Implements GETBIT, which returns one bit of a string. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { bitmapCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findString } from '#engine/commands/string/find-string.ts';
 import { readBitOffset } from './bit-offset.ts';
 
@@ -14,20 +15,14 @@ function run(context: CommandContext): void {
   context.reply.integer(isThere ? (value.bytes[value.start + at] >>> (7 - (offset % 8))) & 1 : 0);
 }
 
-export const getbit: CommandSpec = {
+export const getbit = bitmapCommand({
   name: 'getbit',
   arity: 3,
-  group: 'bitmap',
   since: '2.2.0',
   summary: 'Returns one bit of a string, or 0 if the offset is past the end.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
-  categories: ['bitmap', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'offset', type: 'integer' },
-  ],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY, { name: 'offset', type: 'integer' }],
   run,
-};
+});

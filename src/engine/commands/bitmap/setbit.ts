@@ -1,6 +1,7 @@
 /** Implements SETBIT, which changes one bit of a string and logs only the affected byte. */
+import { bitmapCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findString } from '#engine/commands/string/find-string.ts';
 import { sizeAllowed } from '#engine/commands/string/size-limit.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
@@ -34,28 +35,15 @@ function run(context: CommandContext): void {
   reply.integer(oldBit);
 }
 
-export const setbit: CommandSpec = {
+export const setbit = bitmapCommand({
   name: 'setbit',
   arity: 4,
-  group: 'bitmap',
   since: '2.2.0',
   summary:
     'Sets one bit of a string, extending the string if needed, and returns the previous bit.',
   complexity: 'O(1), plus the bytes added to the string',
   flags: ['write', 'denyoom'],
-  categories: ['bitmap', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'update'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-  ],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'offset', type: 'integer' },
-    { name: 'value', type: 'integer' },
-  ],
+  keys: [oneKey(1, ['RW', 'access', 'update'])],
+  arguments: [KEY, { name: 'offset', type: 'integer' }, { name: 'value', type: 'integer' }],
   run,
-};
+});

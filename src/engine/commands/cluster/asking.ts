@@ -1,5 +1,6 @@
 /** Implements ASKING as a no-op. Slots migrate atomically, so Holdfast never sends an ASK redirect. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { clusterCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run({ node, reply }: CommandContext): void {
@@ -7,17 +8,13 @@ function run({ node, reply }: CommandContext): void {
   else reply.error(ERRORS.noClusterMode);
 }
 
-export const asking: CommandSpec = {
+export const asking = clusterCommand({
   name: 'asking',
   arity: 1,
-  group: 'cluster',
   since: '3.0.0',
   summary: 'Does nothing, because slots migrate atomically and ASK redirects never occur.',
   complexity: 'O(1)',
   flags: ['fast'],
   categories: ['connection'],
-  keys: [],
-  scope: 'none',
-
   run,
-};
+});

@@ -3,7 +3,8 @@
  * Valkey with their default settings, it reports no other metric.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { clusterCommand, pureToken } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { slotAt } from './cluster-slot.ts';
@@ -82,17 +83,14 @@ function run({ args, node, reply, session }: CommandContext): void {
   }
 }
 
-export const clusterSlotStats: CommandSpec = {
+export const clusterSlotStats = clusterCommand({
   name: 'slot-stats',
   arity: -4,
-  group: 'cluster',
   since: '8.0.0',
   summary:
     "Returns the number of keys in a range of this shard's slots, or in its largest or smallest slots. The only metric is `key-count`.",
   complexity: 'O(N * log(N)), N = slots of the shard',
   flags: ['loading', 'stale'],
-  categories: [],
-  keys: [],
   scope: 'whole',
   tips: ['nondeterministic_output', 'request_policy:all_shards'],
   arguments: [
@@ -120,10 +118,7 @@ export const clusterSlotStats: CommandSpec = {
               name: 'order',
               type: 'oneof',
               flags: ['optional'],
-              arguments: [
-                { name: 'asc', type: 'pure-token', token: 'ASC' },
-                { name: 'desc', type: 'pure-token', token: 'DESC' },
-              ],
+              arguments: [pureToken('ASC'), pureToken('DESC')],
             },
           ],
         },
@@ -131,4 +126,4 @@ export const clusterSlotStats: CommandSpec = {
     },
   ],
   run,
-};
+});

@@ -1,7 +1,7 @@
 /** Implements CLUSTER KEYSLOT, COUNTKEYSINSLOT and GETKEYSINSLOT, which map between keys and hash slots. */
 import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
+import { clusterCommand } from '#engine/commands/define.ts';
 import { mayHoldKeys } from '#engine/commands/memory-limits.ts';
-import type { CommandSpec } from '#engine/commands/spec.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
@@ -11,31 +11,24 @@ export function slotAt(args: Arguments, at: number): number | null {
   return slot === undefined || slot < 0 || slot >= SLOT_COUNT ? null : slot;
 }
 
-export const clusterKeySlot: CommandSpec = {
+export const clusterKeySlot = clusterCommand({
   name: 'keyslot',
   arity: 3,
-  group: 'cluster',
   since: '3.0.0',
   summary: 'Returns the hash slot that a key belongs to.',
   complexity: 'O(N), N = bytes of the key',
   flags: ['stale'],
-  categories: [],
-  keys: [],
-  scope: 'none',
   arguments: [{ name: 'key', type: 'string' }],
   run: ({ args, reply }) => reply.integer(slotOfKey(args.bytes, args.start(2), args.end(2))),
-};
+});
 
-export const clusterCountKeysInSlot: CommandSpec = {
+export const clusterCountKeysInSlot = clusterCommand({
   name: 'countkeysinslot',
   arity: 3,
-  group: 'cluster',
   since: '3.0.0',
   summary: 'Counts the keys that this member has in a slot.',
   complexity: 'O(1)',
   flags: ['stale'],
-  categories: [],
-  keys: [],
   scope: 'whole',
   arguments: [{ name: 'slot', type: 'integer' }],
   run: ({ args, reply, node }) => {
@@ -45,18 +38,15 @@ export const clusterCountKeysInSlot: CommandSpec = {
     else if (slot === null) reply.error(ERRORS.invalidSlot);
     else reply.integer(node.countKeysInSlot(slot));
   },
-};
+});
 
-export const clusterGetKeysInSlot: CommandSpec = {
+export const clusterGetKeysInSlot = clusterCommand({
   name: 'getkeysinslot',
   arity: 4,
-  group: 'cluster',
   since: '3.0.0',
   summary: 'Returns up to a given number of the keys that this member has in a slot.',
   complexity: 'O(N), N = keys requested',
   flags: ['stale'],
-  categories: [],
-  keys: [],
   scope: 'whole',
   tips: ['nondeterministic_output'],
   arguments: [
@@ -80,4 +70,4 @@ export const clusterGetKeysInSlot: CommandSpec = {
     reply.array(keys.length);
     for (const key of keys) reply.bulk(key);
   },
-};
+});

@@ -2,13 +2,12 @@
  * Implements CLUSTER SLOTS, SHARDS, NODES and REPLICAS, which report the members that serve each slot. The addresses
  * depend on the listener that the client connected to.
  */
+import { clusterCommand } from '#engine/commands/define.ts';
 import type { ClusterMember } from '#engine/commands/node-port.ts';
 import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import { describeMember, findMember } from './shards.ts';
-
-const SHARED = { group: 'cluster', keys: [], scope: 'none' } as const;
 
 /** Writes one node of CLUSTER SLOTS. The host name is the preferred endpoint; the IP address is in the metadata map. */
 function writeSlotsMember(reply: ReplyWriter, member: ClusterMember): void {
@@ -25,8 +24,7 @@ function writeSlotsMember(reply: ReplyWriter, member: ClusterMember): void {
   reply.bulkText(member.ip);
 }
 
-export const clusterSlots: CommandSpec = {
-  ...SHARED,
+export const clusterSlots = clusterCommand({
   name: 'slots',
   arity: 2,
   since: '3.0.0',
@@ -34,7 +32,6 @@ export const clusterSlots: CommandSpec = {
   summary: 'Lists the slot ranges and the members that serve each range.',
   complexity: 'O(N), N = members',
   flags: ['loading', 'stale'],
-  categories: [],
   tips: ['nondeterministic_output'],
   run: ({ reply, session, node }) => {
     const from = reply.beginArray();
@@ -52,7 +49,7 @@ export const clusterSlots: CommandSpec = {
     }
     reply.endArray(from, count);
   },
-};
+});
 
 function writeShardsMember(reply: ReplyWriter, member: ClusterMember): void {
   const named = member.host !== member.ip;
@@ -77,15 +74,13 @@ function writeShardsMember(reply: ReplyWriter, member: ClusterMember): void {
   reply.bulkText(member.online ? 'online' : 'fail');
 }
 
-export const clusterShards: CommandSpec = {
-  ...SHARED,
+export const clusterShards = clusterCommand({
   name: 'shards',
   arity: 2,
   since: '7.0.0',
   summary: 'Lists the shards with their slots and members.',
   complexity: 'O(N), N = members',
   flags: ['loading', 'stale'],
-  categories: [],
   tips: ['nondeterministic_output'],
   run: ({ reply, session, node }) => {
     const shards = node.clusterShards(session.listener);
@@ -103,17 +98,15 @@ export const clusterShards: CommandSpec = {
       for (const member of members) writeShardsMember(reply, member);
     }
   },
-};
+});
 
-export const clusterNodes: CommandSpec = {
-  ...SHARED,
+export const clusterNodes = clusterCommand({
   name: 'nodes',
   arity: 2,
   since: '3.0.0',
   summary: 'Returns one line of text that describes each member of the cluster.',
   complexity: 'O(N), N = members',
   flags: ['stale'],
-  categories: [],
   tips: ['nondeterministic_output'],
   run: ({ reply, session, node }) => {
     let out = '';
@@ -122,7 +115,7 @@ export const clusterNodes: CommandSpec = {
     }
     reply.verbatim('txt', out);
   },
-};
+});
 
 function replicas({ args, reply, session, node }: CommandContext): void {
   const found = findMember(node.clusterShards(session.listener), args.text(2));
@@ -141,18 +134,19 @@ function replicas({ args, reply, session, node }: CommandContext): void {
 }
 
 /** CLUSTER REPLICAS and its old name SLAVES. */
-export const clusterReplicas: readonly CommandSpec[] = ['replicas', 'slaves'].map((name) => ({
-  ...SHARED,
-  name,
-  arity: 3,
-  ...(name === 'replicas'
-    ? { since: '5.0.0' }
-    : { since: '3.0.0', deprecated: { since: '5.0.0', replacedBy: '`CLUSTER REPLICAS`' } }),
-  summary: 'Returns the CLUSTER NODES lines for the replicas of a primary.',
-  complexity: 'O(N), N = replicas',
-  flags: ['admin', 'stale'],
-  categories: ['admin', 'dangerous'],
-  tips: ['nondeterministic_output'],
-  arguments: [{ name: 'node-id', type: 'string' }],
-  run: replicas,
-}));
+export const clusterReplicas: readonly CommandSpec[] = ['replicas', 'slaves'].map((name) =>
+  clusterCommand({
+    name,
+    arity: 3,
+    ...(name === 'replicas'
+      ? { since: '5.0.0' }
+      : { since: '3.0.0', deprecated: { since: '5.0.0', replacedBy: '`CLUSTER REPLICAS`' } }),
+    summary: 'Returns the CLUSTER NODES lines for the replicas of a primary.',
+    complexity: 'O(N), N = replicas',
+    flags: ['admin', 'stale'],
+    categories: ['admin', 'dangerous'],
+    tips: ['nondeterministic_output'],
+    arguments: [{ name: 'node-id', type: 'string' }],
+    run: replicas,
+  }),
+);

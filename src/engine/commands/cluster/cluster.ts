@@ -3,6 +3,7 @@
  * FAILOVER, ADDSLOTS, RESET and so on) do not exist, because the operator and the shards' logs control the topology.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
+import { clusterCommand, defineCommand } from '#engine/commands/define.ts';
 import { helpOf, withSubcommands } from '#engine/commands/help.ts';
 import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
@@ -10,14 +11,6 @@ import { clusterCountKeysInSlot, clusterGetKeysInSlot, clusterKeySlot } from './
 import { clusterSlotStats } from './cluster-slot-stats.ts';
 import { clusterNodes, clusterReplicas, clusterShards, clusterSlots } from './cluster-topology.ts';
 import { findMember, memberCount, primaryOf, slotCount } from './shards.ts';
-
-const SHARED = {
-  group: 'cluster',
-  complexity: 'O(1)',
-  keys: [],
-  scope: 'none',
-  categories: [],
-} as const;
 
 function info({ reply, session, node }: CommandContext): void {
   const shards = node.clusterShards(session.listener);
@@ -48,43 +41,42 @@ function info({ reply, session, node }: CommandContext): void {
   reply.verbatim('txt', `${lines.join('\r\n')}\r\n`);
 }
 
-const clusterInfo: CommandSpec = {
-  ...SHARED,
+const clusterInfo = clusterCommand({
   name: 'info',
   arity: 2,
   since: '3.0.0',
   summary: 'Reports whether all slots are served, and the number of shards and members.',
+  complexity: 'O(1)',
   flags: ['stale'],
   tips: ['nondeterministic_output'],
   run: info,
-};
+});
 
-const clusterMyId: CommandSpec = {
-  ...SHARED,
+const clusterMyId = clusterCommand({
   name: 'myid',
   arity: 2,
   since: '3.0.0',
   summary: 'Returns the node ID of this member.',
+  complexity: 'O(1)',
   flags: ['stale'],
   run: ({ reply, node }) => reply.bulkText(node.nodeId),
-};
+});
 
-const clusterMyShardId: CommandSpec = {
-  ...SHARED,
+const clusterMyShardId = clusterCommand({
   name: 'myshardid',
   arity: 2,
   since: '7.2.0',
   summary: "Returns the ID of this member's shard.",
+  complexity: 'O(1)',
   flags: ['stale'],
   tips: ['nondeterministic_output'],
   run: ({ reply, session, node }) => {
     const own = findMember(node.clusterShards(session.listener), node.nodeId);
     reply.bulkText(own?.shard.shardId ?? node.nodeId);
   },
-};
+});
 
-const clusterCountFailureReports: CommandSpec = {
-  ...SHARED,
+const clusterCountFailureReports = clusterCommand({
   name: 'count-failure-reports',
   arity: 3,
   since: '3.0.0',
@@ -102,10 +94,9 @@ const clusterCountFailureReports: CommandSpec = {
       reply.integer(0);
     }
   },
-};
+});
 
-const clusterLinks: CommandSpec = {
-  ...SHARED,
+const clusterLinks = clusterCommand({
   name: 'links',
   arity: 2,
   since: '7.0.0',
@@ -114,7 +105,7 @@ const clusterLinks: CommandSpec = {
   flags: ['stale'],
   tips: ['nondeterministic_output'],
   run: ({ reply }) => reply.array(0), // Holdfast has no cluster bus.
-};
+});
 
 const help = helpOf({
   container: 'cluster',
@@ -151,17 +142,16 @@ const help = helpOf({
 /** Wraps a subcommand so that it returns an error in standalone mode. */
 function inClusterMode(spec: CommandSpec): CommandSpec {
   const { run } = spec;
-  return {
+  return defineCommand({
     ...spec,
     run: (context) => {
       if (context.node.clusterMode) run?.(context);
       else context.reply.error(ERRORS.noClusterMode);
     },
-  };
+  });
 }
 
-export const cluster: CommandSpec = {
-  ...SHARED,
+export const cluster = clusterCommand({
   name: 'cluster',
   arity: -2,
   since: '3.0.0',
@@ -183,7 +173,7 @@ export const cluster: CommandSpec = {
     clusterLinks,
     help,
   ].map(inClusterMode),
-};
+});
 
 /** The variant with the subcommand that came after Redis 7.2. */
 export const laterCluster = withSubcommands(

@@ -1,6 +1,7 @@
 /** Implements AUTH, which authenticates the connection as a user. */
+import { connectionCommand } from '#engine/commands/define.ts';
 import { DEFAULT_USER } from '#protocol/acl/users.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run({ args, reply, session, node }: CommandContext): void {
@@ -17,21 +18,17 @@ function run({ args, reply, session, node }: CommandContext): void {
   else reply.error(ERRORS.wrongPass);
 }
 
-export const auth: CommandSpec = {
+export const auth = connectionCommand({
   name: 'auth',
   arity: -2,
-  group: 'connection',
   since: '1.0.0',
   summary: 'Logs the connection in as a user.',
   complexity: "O(N), N = the user's passwords",
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
-  categories: ['connection'],
-  keys: [],
-  scope: 'none',
   arguments: [
     { name: 'username', since: '6.0.0', type: 'string', flags: ['optional'] },
     { name: 'password', type: 'string' },
   ],
   hides: (_args, i) => i > 0,
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements CLIENT KILL, which closes client connections on this member. */
+import { connectionCommand, defineCommand } from '#engine/commands/define.ts';
 import type { ClientFilter } from '#engine/commands/node-port.ts';
-import type { ArgumentDoc, CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { ArgumentDoc, CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { clientType } from './client-type.ts';
 
@@ -59,17 +60,14 @@ function kill(context: CommandContext, acceptsAge: boolean): void {
   else reply.integer(node.killClients(filter));
 }
 
-export const clientKill: CommandSpec = {
+export const clientKill = connectionCommand({
   name: 'kill',
   arity: -3,
-  group: 'connection',
   since: '2.4.0',
   summary: 'Closes the connections that match a filter.',
   complexity: 'O(N), N = connections',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous', 'connection'],
-  keys: [],
-  scope: 'none',
   arguments: [
     {
       name: 'filter',
@@ -134,7 +132,7 @@ export const clientKill: CommandSpec = {
     },
   ],
   run: (context) => kill(context, false),
-};
+});
 
 const MAX_AGE: ArgumentDoc = {
   name: 'maxage',
@@ -152,8 +150,8 @@ function withMaxAge(argument: ArgumentDoc): ArgumentDoc {
 }
 
 /** The variant that accepts MAXAGE, which Redis 7.4 added. */
-export const clientKillWithMaxAge: CommandSpec = {
+export const clientKillWithMaxAge = defineCommand({
   ...clientKill,
   arguments: (clientKill.arguments ?? []).map(withMaxAge),
   run: (context) => kill(context, true),
-};
+});

@@ -1,6 +1,7 @@
 /** Implements CLIENT LIST, which returns one line for each connection on this member. */
+import { connectionCommand } from '#engine/commands/define.ts';
 import type { ClientFilter } from '#engine/commands/node-port.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { clientType } from './client-type.ts';
@@ -35,17 +36,14 @@ function run({ args, reply, node }: CommandContext): void {
   reply.verbatim('txt', out);
 }
 
-export const clientList: CommandSpec = {
+export const clientList = connectionCommand({
   name: 'list',
   arity: -2,
-  group: 'connection',
   since: '2.4.0',
   summary: 'Returns one line of text for each connection on this member.',
   complexity: 'O(N), N = connections',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous', 'connection'],
-  keys: [],
-  scope: 'none',
   tips: ['nondeterministic_output'],
   arguments: [
     {
@@ -70,4 +68,4 @@ export const clientList: CommandSpec = {
     },
   ],
   run,
-};
+});

@@ -1,15 +1,13 @@
 /** Implements CLIENT PAUSE and CLIENT UNPAUSE. A pause delays commands that access keys; other commands still run. */
 import { timeoutArgument } from '#engine/commands/blocked-command.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { connectionCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 const SHARED = {
-  group: 'connection',
   complexity: 'O(1)',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous', 'connection'],
-  keys: [],
-  scope: 'none',
 } as const;
 
 function run(context: CommandContext): void {
@@ -29,7 +27,7 @@ function run(context: CommandContext): void {
   reply.ok();
 }
 
-export const clientPause: CommandSpec = {
+export const clientPause = connectionCommand({
   ...SHARED,
   name: 'pause',
   arity: -3,
@@ -49,9 +47,9 @@ export const clientPause: CommandSpec = {
     },
   ],
   run,
-};
+});
 
-export const clientUnpause: CommandSpec = {
+export const clientUnpause = connectionCommand({
   ...SHARED,
   name: 'unpause',
   arity: 2,
@@ -62,4 +60,4 @@ export const clientUnpause: CommandSpec = {
     node.unpauseClients();
     reply.ok();
   },
-};
+});

@@ -2,18 +2,12 @@
  * Implements CLIENT TRACKING, CACHING, GETREDIR and TRACKINGINFO, which control invalidation messages for client-side
  * caches.
  */
-import type {
-  AclCategory,
-  CommandContext,
-  CommandFlag,
-  CommandSpec,
-} from '#engine/commands/spec.ts';
+import { connectionCommand, optionalToken } from '#engine/commands/define.ts';
+import type { CommandContext, CommandFlag } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { TrackedReads, TrackingMode, TrackingState } from './tracking-mode.ts';
 
 const FLAGS: readonly CommandFlag[] = ['noscript', 'loading', 'stale'];
-const CATEGORIES: readonly AclCategory[] = ['connection'];
-const SHARED = { group: 'connection', complexity: 'O(1)', keys: [], scope: 'none' } as const;
 
 /** The prefix limit. Each prefix is compared with every other prefix and with every changed key. */
 const MAX_PREFIXES = 4096;
@@ -134,15 +128,13 @@ function modeOf(options: Options, former: TrackingMode | null): TrackingMode {
   return { redirect, prefixes: broadcast ? all : null, reads, noLoop };
 }
 
-export const clientTracking: CommandSpec = {
-  ...SHARED,
+export const clientTracking = connectionCommand({
   name: 'tracking',
   arity: -3,
   since: '6.0.0',
   summary: 'Turns invalidation messages for client-side caching on or off for this connection.',
   complexity: 'O(N), N = prefixes',
   flags: FLAGS,
-  categories: CATEGORIES,
   arguments: [
     {
       name: 'status',
@@ -159,23 +151,22 @@ export const clientTracking: CommandSpec = {
       token: 'PREFIX',
       flags: ['optional', 'multiple', 'multiple_token'],
     },
-    { name: 'bcast', type: 'pure-token', token: 'BCAST', flags: ['optional'] },
-    { name: 'optin', type: 'pure-token', token: 'OPTIN', flags: ['optional'] },
-    { name: 'optout', type: 'pure-token', token: 'OPTOUT', flags: ['optional'] },
-    { name: 'noloop', type: 'pure-token', token: 'NOLOOP', flags: ['optional'] },
+    optionalToken('BCAST'),
+    optionalToken('OPTIN'),
+    optionalToken('OPTOUT'),
+    optionalToken('NOLOOP'),
   ],
   run: runTracking,
-};
+});
 
-export const clientCaching: CommandSpec = {
-  ...SHARED,
+export const clientCaching = connectionCommand({
   name: 'caching',
   arity: 3,
   since: '6.0.0',
   summary:
     'Selects whether the keys that the next command reads are tracked, in OPTIN or OPTOUT mode.',
+  complexity: 'O(1)',
   flags: FLAGS,
-  categories: CATEGORIES,
   arguments: [
     {
       name: 'mode',
@@ -198,19 +189,18 @@ export const clientCaching: CommandSpec = {
       reply.ok();
     }
   },
-};
+});
 
-export const clientGetRedirect: CommandSpec = {
-  ...SHARED,
+export const clientGetRedirect = connectionCommand({
   name: 'getredir',
   arity: 2,
   since: '6.0.0',
   summary:
     "Returns the ID of the client that receives this connection's invalidations: 0 if not redirected, -1 if tracking is off.",
+  complexity: 'O(1)',
   flags: FLAGS,
-  categories: CATEGORIES,
   run: ({ reply, session }) => reply.integer(session.tracking?.mode.redirect ?? -1),
-};
+});
 
 function flagsOf(tracking: TrackingState | null): string[] {
   if (tracking === null) return ['off'];
@@ -224,14 +214,13 @@ function flagsOf(tracking: TrackingState | null): string[] {
   return flags;
 }
 
-export const clientTrackingInfo: CommandSpec = {
-  ...SHARED,
+export const clientTrackingInfo = connectionCommand({
   name: 'trackinginfo',
   arity: 2,
   since: '6.2.0',
   summary: 'Returns the tracking settings of this connection.',
+  complexity: 'O(1)',
   flags: FLAGS,
-  categories: CATEGORIES,
   run: ({ reply, session }) => {
     const { tracking } = session;
     const flags = flagsOf(tracking);
@@ -246,4 +235,4 @@ export const clientTrackingInfo: CommandSpec = {
     reply.array(prefixes.length);
     for (const prefix of prefixes) reply.bulkLatin1(prefix);
   },
-};
+});

@@ -1,5 +1,6 @@
 /** Implements CLIENT UNBLOCK, which ends the blocking command of another connection on this member. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { connectionCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run({ args, reply, node }: CommandContext): void {
@@ -15,17 +16,14 @@ function run({ args, reply, node }: CommandContext): void {
   }
 }
 
-export const clientUnblock: CommandSpec = {
+export const clientUnblock = connectionCommand({
   name: 'unblock',
   arity: -3,
-  group: 'connection',
   since: '5.0.0',
   summary: 'Ends the blocking command of another connection with a timeout or an error.',
   complexity: 'O(log N), N = blocked connections',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous', 'connection'],
-  keys: [],
-  scope: 'none',
   arguments: [
     { name: 'client-id', type: 'integer' },
     {
@@ -39,4 +37,4 @@ export const clientUnblock: CommandSpec = {
     },
   ],
   run,
-};
+});

@@ -2,13 +2,9 @@
  * Implements the CLIENT container command and its simple subcommands. CLIENT lists and closes only the connections of
  * the member that runs it.
  */
+import { connectionCommand } from '#engine/commands/define.ts';
 import { helpOf, withSubcommands } from '#engine/commands/help.ts';
-import type {
-  AclCategory,
-  CommandContext,
-  CommandFlag,
-  CommandSpec,
-} from '#engine/commands/spec.ts';
+import type { AclCategory, CommandContext, CommandFlag } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { clientCapa } from './client-capa.ts';
 import { clientKill, clientKillWithMaxAge } from './client-kill.ts';
@@ -25,42 +21,38 @@ import { clientUnblock } from './client-unblock.ts';
 
 const FLAGS: readonly CommandFlag[] = ['noscript', 'loading', 'stale'];
 const CATEGORIES: readonly AclCategory[] = ['connection'];
-const SHARED = { group: 'connection', complexity: 'O(1)', keys: [], scope: 'none' } as const;
 
-const id: CommandSpec = {
-  ...SHARED,
+const id = connectionCommand({
   name: 'id',
   arity: 2,
   since: '5.0.0',
   summary: 'Returns the ID of this connection.',
+  complexity: 'O(1)',
   flags: FLAGS,
-  categories: CATEGORIES,
   run: ({ reply, session }) => reply.integer(session.id),
-};
+});
 
-const getName: CommandSpec = {
-  ...SHARED,
+const getName = connectionCommand({
   name: 'getname',
   arity: 2,
   since: '2.6.9',
   summary: 'Returns the name of this connection, or null if it has none.',
+  complexity: 'O(1)',
   flags: FLAGS,
-  categories: CATEGORIES,
   run: ({ reply, session }) => {
     if (session.clientName === '') reply.null();
     else reply.bulkLatin1(session.clientName);
   },
-};
+});
 
-const setName: CommandSpec = {
-  ...SHARED,
+const setName = connectionCommand({
   name: 'setname',
   arity: 3,
   since: '2.6.9',
   summary: 'Sets the name that CLIENT LIST shows for this connection.',
+  complexity: 'O(1)',
   tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
   flags: FLAGS,
-  categories: CATEGORIES,
   arguments: [{ name: 'connection-name', type: 'string' }],
   run: ({ args, reply, session }) => {
     const name = args.latin1(2);
@@ -71,17 +63,16 @@ const setName: CommandSpec = {
     session.setClientName(name);
     reply.ok();
   },
-};
+});
 
-const setInfo: CommandSpec = {
-  ...SHARED,
+const setInfo = connectionCommand({
   name: 'setinfo',
   arity: 4,
   since: '7.2.0',
   summary: 'Records the name or version of the client library for this connection.',
+  complexity: 'O(1)',
   tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
   flags: FLAGS,
-  categories: CATEGORIES,
   arguments: [
     {
       name: 'attr',
@@ -106,19 +97,18 @@ const setInfo: CommandSpec = {
     session.setLibrary(attribute, value);
     reply.ok();
   },
-};
+});
 
-const info: CommandSpec = {
-  ...SHARED,
+const info = connectionCommand({
   name: 'info',
   arity: 2,
   since: '6.2.0',
   summary: 'Returns the CLIENT LIST line for this connection.',
+  complexity: 'O(1)',
   tips: ['nondeterministic_output'],
   flags: FLAGS,
-  categories: CATEGORIES,
   run: ({ reply, session }) => reply.verbatim('txt', `${session.describe()}\n`),
-};
+});
 
 /** Runs a subcommand whose argument is ON or OFF. */
 function onOff(context: CommandContext, set: (on: boolean) => void): void {
@@ -143,39 +133,37 @@ const ON_OFF = [
   },
 ] as const;
 
-const noEvict: CommandSpec = {
-  ...SHARED,
+const noEvict = connectionCommand({
   name: 'no-evict',
   arity: 3,
   since: '7.0.0',
   summary:
     'Sets a flag that CLIENT LIST shows but that has no effect, because Holdfast never evicts clients.',
+  complexity: 'O(1)',
   flags: ['admin', ...FLAGS],
   categories: ['admin', 'dangerous', ...CATEGORIES],
   arguments: ON_OFF,
   run: (context) => onOff(context, (on) => context.session.setNoEvict(on)),
-};
+});
 
-const noTouch: CommandSpec = {
-  ...SHARED,
+const noTouch = connectionCommand({
   name: 'no-touch',
   arity: 3,
   since: '7.2.0',
   summary: "Controls whether this connection's commands update the access times of keys.",
+  complexity: 'O(1)',
   flags: FLAGS,
-  categories: CATEGORIES,
   arguments: ON_OFF,
   run: (context) => onOff(context, (on) => context.session.setNoTouch(on)),
-};
+});
 
-const replyMode: CommandSpec = {
-  ...SHARED,
+const replyMode = connectionCommand({
   name: 'reply',
   arity: 3,
   since: '3.2.0',
   summary: 'Turns replies on or off for this connection, or skips the next reply.',
+  complexity: 'O(1)',
   flags: FLAGS,
-  categories: CATEGORIES,
   arguments: [
     {
       name: 'action',
@@ -199,7 +187,7 @@ const replyMode: CommandSpec = {
       reply.error(ERRORS.syntax);
     }
   },
-};
+});
 
 const help = helpOf({
   container: 'client',
@@ -255,8 +243,7 @@ const help = helpOf({
   ],
 });
 
-export const client: CommandSpec = {
-  ...SHARED,
+export const client = connectionCommand({
   name: 'client',
   arity: -2,
   since: '2.4.0',
@@ -284,7 +271,7 @@ export const client: CommandSpec = {
     clientTrackingInfo,
     help,
   ],
-};
+});
 
 /** The variant with the subcommands and options that came after Redis 7.2. */
 export const laterClient = withSubcommands(

@@ -1,7 +1,8 @@
 /** Implements HELLO, which selects the protocol version and can also authenticate and name the connection. */
 import { latin1 } from '#base/bytes.ts';
+import { connectionCommand } from '#engine/commands/define.ts';
 import { resemblesToken } from '#protocol/acl/login.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { isClientName } from './client-name.ts';
 
@@ -72,18 +73,14 @@ function greet({ reply, session, node }: CommandContext): void {
   reply.array(0);
 }
 
-export const hello: CommandSpec = {
+export const hello = connectionCommand({
   name: 'hello',
   arity: -1,
-  group: 'connection',
   since: '6.0.0',
   summary:
     'Selects RESP2 or RESP3, optionally authenticates and names the connection, and returns server properties.',
   complexity: 'O(1)',
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
-  categories: ['connection'],
-  keys: [],
-  scope: 'none',
   arguments: [
     {
       name: 'arguments',
@@ -111,4 +108,4 @@ export const hello: CommandSpec = {
     (i > 2 && args.equalsIgnoreCase(i - 2, 'AUTH')) ||
     resemblesToken(latin1(args.view(i).subarray(0, 256))),
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements PING, which returns PONG or its argument. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { connectionCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run({ args, reply, session }: CommandContext): void {
@@ -15,18 +16,14 @@ function run({ args, reply, session }: CommandContext): void {
   else reply.simple('PONG');
 }
 
-export const ping: CommandSpec = {
+export const ping = connectionCommand({
   name: 'ping',
   arity: -1,
-  group: 'connection',
   since: '1.0.0',
   summary: 'Returns PONG, or the argument if one is given.',
   complexity: 'O(1)',
   flags: ['fast'],
-  categories: ['connection'],
-  keys: [],
-  scope: 'none',
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
   arguments: [{ name: 'message', type: 'string', flags: ['optional'] }],
   run,
-};
+});

@@ -1,23 +1,19 @@
 /** Implements QUIT, which closes the connection after all earlier replies are sent. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { connectionCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 
 function run({ reply, session }: CommandContext): void {
   reply.ok();
   session.closeAfterReply();
 }
 
-export const quit: CommandSpec = {
+export const quit = connectionCommand({
   name: 'quit',
   arity: -1,
-  group: 'connection',
   since: '1.0.0',
   deprecated: { since: '7.2.0', replacedBy: 'just closing the connection' },
   summary: 'Closes the connection after all earlier replies are sent.',
   complexity: 'O(1)',
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
-  categories: ['connection'],
-  keys: [],
-  scope: 'none',
-
   run,
-};
+});

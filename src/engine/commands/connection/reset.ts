@@ -1,22 +1,18 @@
 /** Implements RESET, which restores the initial state of the connection. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { connectionCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 
 function run({ reply, session }: CommandContext): void {
   session.reset();
   reply.simple('RESET');
 }
 
-export const reset: CommandSpec = {
+export const reset = connectionCommand({
   name: 'reset',
   arity: 1,
-  group: 'connection',
   since: '6.2.0',
   summary: 'Restores the initial state of the connection.',
   complexity: 'O(1)',
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
-  categories: ['connection'],
-  keys: [],
-  scope: 'none',
-
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements SELECT, which switches the connection to another database. Cluster mode has only database 0. */
 import { readDatabase } from '#engine/commands/database-argument.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { connectionCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run(context: CommandContext): void {
@@ -10,17 +11,13 @@ function run(context: CommandContext): void {
   context.reply.ok();
 }
 
-export const select: CommandSpec = {
+export const select = connectionCommand({
   name: 'select',
   arity: 2,
-  group: 'connection',
   since: '1.0.0',
   summary: 'Switches the connection to another database; cluster mode has only database 0.',
   complexity: 'O(1)',
   flags: ['loading', 'stale', 'fast'],
-  categories: ['connection'],
-  keys: [],
-  scope: 'none',
   arguments: [{ name: 'index', type: 'integer' }],
   run,
-};
+});

@@ -1,8 +1,9 @@
 /** Implements COPY, which copies a value to another key, optionally in another database. */
 import { readDatabase } from '#engine/commands/database-argument.ts';
+import { genericCommand, oneKey, optionalToken } from '#engine/commands/define.ts';
 import { mayWrite } from '#engine/commands/memory-limits.ts';
 import { raiseOn } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { sizeOfFound } from '#engine/commands/value-size.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { keyExists, sameKey } from './move-key.ts';
@@ -56,25 +57,19 @@ function readOptions(context: CommandContext): CopyOptions | null {
   return options;
 }
 
-export const copy: CommandSpec = {
+export const copy = genericCommand({
   name: 'copy',
   arity: -3,
-  group: 'generic',
   since: '6.2.0',
   summary: 'Copies the value and expiry time of a key to another key.',
   complexity: 'O(N), N = elements, or 1 for a string',
   flags: ['write', 'denyoom'],
-  categories: ['keyspace', 'write'],
-  keys: [
-    { flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } },
-    { flags: ['OW', 'update'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } },
-  ],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access']), oneKey(2, ['OW', 'update'])],
   arguments: [
     { name: 'source', type: 'key', keySpecIndex: 0 },
     { name: 'destination', type: 'key', keySpecIndex: 1 },
     { name: 'destination-db', type: 'integer', token: 'DB', flags: ['optional'] },
-    { name: 'replace', type: 'pure-token', token: 'REPLACE', flags: ['optional'] },
+    optionalToken('REPLACE'),
   ],
   run,
-};
+});

@@ -1,7 +1,8 @@
 /** Implements DEL, which deletes keys. UNLINK shares the implementation. */
+import { genericCommand, KEYS, remainingKeys } from '#engine/commands/define.ts';
 import { countKeys } from '#engine/commands/each-key.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 
 export function deleteKeys(context: CommandContext): void {
   context.reply.integer(countKeys(context, 1, deleteOne));
@@ -14,18 +15,15 @@ function deleteOne(context: CommandContext, i: number): boolean {
   return existed;
 }
 
-export const del: CommandSpec = {
+export const del = genericCommand({
   name: 'del',
   arity: -2,
-  group: 'generic',
   since: '1.0.0',
   summary: 'Deletes the given keys and returns how many existed.',
   complexity: 'O(N), N = keys; large values are freed incrementally afterward',
   flags: ['write'],
-  categories: ['keyspace', 'write'],
-  keys: [{ flags: ['RM', 'delete'], begin: { index: 1 }, find: { last: -1, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0, flags: ['multiple'] }],
+  keys: [remainingKeys(1, ['RM', 'delete'])],
+  arguments: [KEYS],
   tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
   run: deleteKeys,
-};
+});

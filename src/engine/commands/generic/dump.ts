@@ -1,6 +1,7 @@
 /** Implements DUMP, which serializes a value in RDB format so that RESTORE can load it on Holdfast, Redis or Valkey. */
 import { ByteWriter } from '#base/bytes.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { genericCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { JsonError } from '#storage/json/errors.ts';
 import { ExpiringHashWriter } from '#storage/rdb/expiring-hash-writer.ts';
 import { WRITTEN_RDB_TYPES } from '#storage/rdb/value-types.ts';
@@ -42,18 +43,15 @@ function run(context: CommandContext): void {
   payload.clear();
 }
 
-export const dump: CommandSpec = {
+export const dump = genericCommand({
   name: 'dump',
   arity: 2,
-  group: 'generic',
   since: '2.6.0',
   summary: 'Serializes a value into a payload that RESTORE accepts on Holdfast, Redis or Valkey.',
   complexity: 'O(N), N = elements and their bytes',
   flags: ['readonly'],
-  categories: ['keyspace', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY],
   tips: ['nondeterministic_output'],
   run,
-};
+});

@@ -1,38 +1,31 @@
 /** Implements EXPIRE, which sets a key to expire after a number of seconds. */
+import { genericCommand, KEY, oneKey, pureToken } from '#engine/commands/define.ts';
 import { TIME_FORMS } from '#engine/commands/expiry.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { changeExpiry } from './change-expiry.ts';
 
 function run(context: CommandContext): void {
   changeExpiry(context, TIME_FORMS.EX, 'expire');
 }
 
-export const expire: CommandSpec = {
+export const expire = genericCommand({
   name: 'expire',
   arity: -3,
-  group: 'generic',
   since: '1.0.0',
   summary: 'Sets a key to expire after a number of seconds.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
-  categories: ['keyspace', 'write'],
-  keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RW', 'update'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'seconds', type: 'integer' },
     {
       name: 'condition',
       since: '7.0.0',
       type: 'oneof',
       flags: ['optional'],
-      arguments: [
-        { name: 'nx', type: 'pure-token', token: 'NX' },
-        { name: 'xx', type: 'pure-token', token: 'XX' },
-        { name: 'gt', type: 'pure-token', token: 'GT' },
-        { name: 'lt', type: 'pure-token', token: 'LT' },
-      ],
+      arguments: [pureToken('NX'), pureToken('XX'), pureToken('GT'), pureToken('LT')],
     },
   ],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements FLUSHALL, which deletes all keys of the shard. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { serverCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { dropIndexes, readFlushMode } from './flush.ts';
 
 function run(context: CommandContext): void {
@@ -9,16 +10,14 @@ function run(context: CommandContext): void {
   context.reply.ok();
 }
 
-export const flushall: CommandSpec = {
+export const flushall = serverCommand({
   name: 'flushall',
   arity: -1,
-  group: 'server',
   since: '1.0.0',
   summary: 'Deletes all keys in all databases of this shard.',
   complexity: 'O(1); memory is freed incrementally afterward',
   flags: ['write'],
   categories: ['dangerous', 'keyspace', 'write'],
-  keys: [],
   scope: 'keys',
   arguments: [
     {
@@ -33,4 +32,4 @@ export const flushall: CommandSpec = {
   ],
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
   run,
-};
+});

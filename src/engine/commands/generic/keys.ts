@@ -1,7 +1,8 @@
 /** Implements KEYS, which returns all keys that match a pattern. */
 import { globMatches } from '#base/glob.ts';
+import { genericCommand } from '#engine/commands/define.ts';
 import { matchesAll } from '#engine/commands/scan-options.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 
 function run({ args, keyspace, physicalDb, reply }: CommandContext): void {
   const pattern = args.bytes;
@@ -18,10 +19,9 @@ function run({ args, keyspace, physicalDb, reply }: CommandContext): void {
   reply.endArray(at, count);
 }
 
-export const keys: CommandSpec = {
+export const keys = genericCommand({
   name: 'keys',
   arity: 2,
-  group: 'generic',
   since: '1.0.0',
   summary: 'Returns all keys that match a pattern, in one reply.',
   complexity: 'O(N), N = all keys',
@@ -32,4 +32,4 @@ export const keys: CommandSpec = {
   arguments: [{ name: 'pattern', type: 'pattern' }],
   tips: ['request_policy:all_shards', 'nondeterministic_output_order'],
   run,
-};
+});

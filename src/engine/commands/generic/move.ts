@@ -1,7 +1,8 @@
 /** Implements MOVE, which moves a key to another database. It is not available in cluster mode. */
 import { readDatabase } from '#engine/commands/database-argument.ts';
+import { genericCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { raise, raiseOn } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run(context: CommandContext): void {
@@ -30,27 +31,15 @@ function run(context: CommandContext): void {
   reply.integer(mayMove ? 1 : 0);
 }
 
-export const move: CommandSpec = {
+export const move = genericCommand({
   name: 'move',
   arity: 3,
-  group: 'generic',
   since: '1.0.0',
   summary:
     'Moves a key to another database unless it already exists there. Not available in cluster mode.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
-  categories: ['keyspace', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'update'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-  ],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'db', type: 'integer' },
-  ],
+  keys: [oneKey(1, ['RW', 'access', 'update'])],
+  arguments: [KEY, { name: 'db', type: 'integer' }],
   run,
-};
+});

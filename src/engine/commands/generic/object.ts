@@ -1,7 +1,8 @@
 /** Implements OBJECT, which reports a key's encoding, access statistics and reference count. */
+import { genericCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { helpOf } from '#engine/commands/help.ts';
 import { hasFieldExpiryCommands } from '#engine/commands/server/version.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { parseInt64 } from '#protocol/resp/number.ts';
 
@@ -63,72 +64,60 @@ function runFrequency(context: CommandContext): void {
   else reply.error(ERRORS.noLfuPolicy);
 }
 
-const encoding: CommandSpec = {
+const encoding = genericCommand({
   name: 'encoding',
   arity: 3,
-  group: 'generic',
   since: '2.2.3',
   summary: 'Returns the name of the encoding that Redis would use for a value.',
   complexity: 'O(1)',
   flags: ['readonly'],
-  categories: ['keyspace', 'read'],
-  keys: [{ flags: ['RO'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(2, ['RO'])],
+  arguments: [KEY],
   tips: ['nondeterministic_output'],
   run: runEncoding,
-};
+});
 
-const frequency: CommandSpec = {
+const frequency = genericCommand({
   name: 'freq',
   arity: 3,
-  group: 'generic',
   since: '4.0.0',
   summary:
     'Returns the logarithmic access counter of a key, from 0 to 255. Requires an LFU eviction policy.',
   complexity: 'O(1)',
   flags: ['readonly'],
-  categories: ['keyspace', 'read'],
-  keys: [{ flags: ['RO'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(2, ['RO'])],
+  arguments: [KEY],
   tips: ['nondeterministic_output'],
   run: runFrequency,
-};
+});
 
-const idleTime: CommandSpec = {
+const idleTime = genericCommand({
   name: 'idletime',
   arity: 3,
-  group: 'generic',
   since: '2.2.3',
   summary:
     'Returns the seconds since a key was last accessed. Not available with an LFU eviction policy.',
   complexity: 'O(1)',
   flags: ['readonly'],
-  categories: ['keyspace', 'read'],
-  keys: [{ flags: ['RO'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(2, ['RO'])],
+  arguments: [KEY],
   tips: ['nondeterministic_output'],
   run: runIdleTime,
-};
+});
 
-const referenceCount: CommandSpec = {
+const referenceCount = genericCommand({
   name: 'refcount',
   arity: 3,
-  group: 'generic',
   since: '2.2.3',
   summary:
     'Returns the reference count that Redis would report: 1, or 2147483647 for a small integer.',
   complexity: 'O(1)',
   flags: ['readonly'],
-  categories: ['keyspace', 'read'],
-  keys: [{ flags: ['RO'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(2, ['RO'])],
+  arguments: [KEY],
   tips: ['nondeterministic_output'],
   run: runReferenceCount,
-};
+});
 
 const help = helpOf({
   container: 'object',
@@ -147,10 +136,9 @@ const help = helpOf({
   ],
 });
 
-export const object: CommandSpec = {
+export const object = genericCommand({
   name: 'object',
   arity: -2,
-  group: 'generic',
   since: '2.2.3',
   summary: 'Inspects the encoding and access statistics of a key.',
   complexity: 'varies by subcommand',
@@ -159,4 +147,4 @@ export const object: CommandSpec = {
   keys: [],
   scope: 'none',
   subcommands: [encoding, frequency, help, idleTime, referenceCount],
-};
+});

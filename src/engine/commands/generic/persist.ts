@@ -1,6 +1,7 @@
 /** Implements PERSIST, which removes a key's expiry time. */
+import { genericCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 
 function run(context: CommandContext): void {
   const { args, keyspace, reply } = context;
@@ -16,17 +17,14 @@ function run(context: CommandContext): void {
   reply.integer(1);
 }
 
-export const persist: CommandSpec = {
+export const persist = genericCommand({
   name: 'persist',
   arity: 2,
-  group: 'generic',
   since: '2.2.0',
   summary: 'Removes the expiry time of a key, so that the key no longer expires.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
-  categories: ['keyspace', 'write'],
-  keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(1, ['RW', 'update'])],
+  arguments: [KEY],
   run,
-};
+});

@@ -1,23 +1,21 @@
 /** Implements PTTL, which returns the milliseconds until a key expires. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { genericCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { replyExpiry } from './expiry-reply.ts';
 
 function run(context: CommandContext): void {
   replyExpiry(context, 'milliseconds', true);
 }
 
-export const pttl: CommandSpec = {
+export const pttl = genericCommand({
   name: 'pttl',
   arity: 2,
-  group: 'generic',
   since: '2.6.0',
   summary: 'Returns the milliseconds until a key expires.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
-  categories: ['keyspace', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY],
   tips: ['nondeterministic_output'],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements RANDOMKEY, which returns a random key from the selected database. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { genericCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 
 function run({ keyspace, physicalDb, reply }: CommandContext): void {
   const key = keyspace.randomKey(physicalDb);
@@ -7,17 +8,15 @@ function run({ keyspace, physicalDb, reply }: CommandContext): void {
   else reply.bulk(key);
 }
 
-export const randomkey: CommandSpec = {
+export const randomkey = genericCommand({
   name: 'randomkey',
   arity: 1,
-  group: 'generic',
   since: '1.0.0',
   summary: 'Returns the name of a randomly chosen key.',
   complexity: 'O(1)',
   flags: ['readonly'],
-  categories: ['keyspace', 'read'],
   keys: [],
   scope: 'whole',
   tips: ['request_policy:all_shards', 'response_policy:special', 'nondeterministic_output'],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements RENAMENX, which renames a key if no key has the new name. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { genericCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { renameKey } from './move-key.ts';
 
 function run(context: CommandContext): void {
@@ -7,27 +8,14 @@ function run(context: CommandContext): void {
   if (outcome !== 'refused') context.reply.integer(outcome === 'renamed' ? 1 : 0);
 }
 
-export const renamenx: CommandSpec = {
+export const renamenx = genericCommand({
   name: 'renamenx',
   arity: 3,
-  group: 'generic',
   since: '1.0.0',
   summary: 'Renames a key if no key has the new name.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
-  categories: ['keyspace', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'delete'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-    { flags: ['OW', 'insert'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } },
-  ],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'newkey', type: 'key', keySpecIndex: 1 },
-  ],
+  keys: [oneKey(1, ['RW', 'access', 'delete']), oneKey(2, ['OW', 'insert'])],
+  arguments: [KEY, { name: 'newkey', type: 'key', keySpecIndex: 1 }],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements RESTORE, which creates a key from a DUMP payload of Holdfast, Redis or Valkey. */
+import { genericCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { DamagedError, TooLargeError, UnsupportedValueError } from '#storage/rdb/damage.ts';
 import { isPayload, readPayload } from '#storage/rdb/payload.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
@@ -105,10 +106,9 @@ function readOptions({ args, reply }: CommandContext): Options | null {
   return options;
 }
 
-export const restore: CommandSpec = {
+export const restore = genericCommand({
   name: 'restore',
   arity: -4,
-  group: 'generic',
   since: '2.6.0',
   summary: 'Creates a key from a payload that DUMP returned on Holdfast, Redis or Valkey.',
   complexity: 'O(N*log(N)) for sorted sets, otherwise O(N), N = elements and their bytes',
@@ -116,10 +116,9 @@ export const restore: CommandSpec = {
   formatLevel: 2,
   flags: ['write', 'denyoom'],
   categories: ['keyspace', 'write', 'dangerous'],
-  keys: [{ flags: ['OW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['OW', 'update'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'ttl', type: 'integer' },
     { name: 'serialized-value', type: 'string' },
     { name: 'replace', type: 'pure-token', token: 'REPLACE', since: '3.0.0', flags: ['optional'] },
@@ -134,4 +133,4 @@ export const restore: CommandSpec = {
     { name: 'frequency', type: 'integer', token: 'FREQ', since: '5.0.0', flags: ['optional'] },
   ],
   run,
-};
+});

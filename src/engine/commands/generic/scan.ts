@@ -1,7 +1,8 @@
 /** Implements SCAN, which iterates over the keys of the selected database with a cursor. */
 import { globMatches } from '#base/glob.ts';
+import { genericCommand } from '#engine/commands/define.ts';
 import { readCursor, readScanOptions } from '#engine/commands/scan-options.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 
 function run(context: CommandContext): void {
   const { args, keyspace, physicalDb, reply } = context;
@@ -27,15 +28,13 @@ function run(context: CommandContext): void {
   reply.insertBulkInteger(at, next);
 }
 
-export const scan: CommandSpec = {
+export const scan = genericCommand({
   name: 'scan',
   arity: -2,
-  group: 'generic',
   since: '2.8.0',
   summary: 'Returns the next batch of keys in a cursor-based scan of the selected database.',
   complexity: 'O(1) per call, O(N) for a full scan, N = all keys',
   flags: ['readonly'],
-  categories: ['keyspace', 'read'],
   keys: [],
   scope: 'whole',
   arguments: [
@@ -46,4 +45,4 @@ export const scan: CommandSpec = {
   ],
   tips: ['nondeterministic_output', 'request_policy:special', 'response_policy:special'],
   run,
-};
+});

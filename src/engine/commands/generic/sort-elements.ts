@@ -6,6 +6,7 @@
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { compareBytes, latin1 } from '#base/bytes.ts';
+import { KEY, oneKey, pureToken } from '#engine/commands/define.ts';
 import { mayHoldKeys, mayStore } from '#engine/commands/memory-limits.ts';
 import { raiseStored } from '#engine/commands/notify.ts';
 import { mayReadAnyKey } from '#engine/commands/permissions.ts';
@@ -21,7 +22,7 @@ export const NO_KEY = -1;
 
 /** The key specs shared by SORT and SORT_RO. */
 export const SORT_KEYS: readonly KeySpec[] = [
-  { flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } },
+  oneKey(1, ['RO', 'access']),
   {
     flags: ['RO', 'access'],
     begin: { locate: () => NO_KEY },
@@ -33,7 +34,7 @@ export const SORT_KEYS: readonly KeySpec[] = [
 
 /** The arguments shared by SORT and SORT_RO, for COMMAND DOCS. */
 export const SORT_ARGUMENTS: readonly ArgumentDoc[] = [
-  { name: 'key', type: 'key', keySpecIndex: 0 },
+  KEY,
   {
     name: 'by-pattern',
     displayText: 'pattern',
@@ -64,10 +65,7 @@ export const SORT_ARGUMENTS: readonly ArgumentDoc[] = [
     name: 'order',
     type: 'oneof',
     flags: ['optional'],
-    arguments: [
-      { name: 'asc', type: 'pure-token', token: 'ASC' },
-      { name: 'desc', type: 'pure-token', token: 'DESC' },
-    ],
+    arguments: [pureToken('ASC'), pureToken('DESC')],
   },
   { name: 'sorting', type: 'pure-token', token: 'ALPHA', flags: ['optional'] },
 ];

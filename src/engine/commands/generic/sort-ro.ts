@@ -1,15 +1,15 @@
 /** Implements SORT_RO, the read-only variant of SORT, which sorts a list, set or sorted set. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { genericCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { SORT_ARGUMENTS, SORT_KEYS, sortKey } from './sort-elements.ts';
 
 function run(context: CommandContext): void {
   sortKey(context, true);
 }
 
-export const sortRo: CommandSpec = {
+export const sortRo = genericCommand({
   name: 'sort_ro',
   arity: -2,
-  group: 'generic',
   since: '7.0.0',
   summary:
     'Returns the elements of a list, set or sorted set in sorted order, like SORT without STORE.',
@@ -17,7 +17,6 @@ export const sortRo: CommandSpec = {
   flags: ['readonly'],
   categories: ['dangerous', 'list', 'read', 'set', 'sortedset'],
   keys: SORT_KEYS,
-  scope: 'keys',
   arguments: SORT_ARGUMENTS,
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements SORT, which sorts a list, set or sorted set and optionally stores the result. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { genericCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { NO_KEY, SORT_ARGUMENTS, SORT_KEYS, sortKey } from './sort-elements.ts';
 
@@ -18,10 +19,9 @@ function storeKey(args: Arguments): number {
   return found;
 }
 
-export const sort: CommandSpec = {
+export const sort = genericCommand({
   name: 'sort',
   arity: -2,
-  group: 'generic',
   since: '1.0.0',
   summary:
     'Sorts the elements of a list, set or sorted set, and returns them or stores them as a list.',
@@ -37,10 +37,9 @@ export const sort: CommandSpec = {
       notes: 'STORE can appear anywhere after the first key',
     },
   ],
-  scope: 'keys',
   arguments: [
     ...SORT_ARGUMENTS,
     { name: 'destination', type: 'key', token: 'STORE', keySpecIndex: 2, flags: ['optional'] },
   ],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements SWAPDB, which exchanges the contents of two databases. It is not available in cluster mode. */
 import { readDatabase } from '#engine/commands/database-argument.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { serverCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run(context: CommandContext): void {
@@ -25,20 +26,18 @@ function run(context: CommandContext): void {
   reply.ok();
 }
 
-export const swapdb: CommandSpec = {
+export const swapdb = serverCommand({
   name: 'swapdb',
   arity: 3,
-  group: 'server',
   since: '4.0.0',
   summary: 'Exchanges the contents of two databases. Not available in cluster mode.',
   complexity: 'O(N), N = connections that watch keys or are blocked on keys',
   flags: ['write', 'fast'],
   categories: ['keyspace', 'dangerous'],
-  keys: [],
   scope: 'whole',
   arguments: [
     { name: 'index1', type: 'integer' },
     { name: 'index2', type: 'integer' },
   ],
   run,
-};
+});

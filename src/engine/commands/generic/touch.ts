@@ -1,6 +1,7 @@
 /** Implements TOUCH, which marks keys as accessed without reading their values. */
+import { genericCommand, KEYS, remainingKeys } from '#engine/commands/define.ts';
 import { countKeys } from '#engine/commands/each-key.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 
 function run(context: CommandContext): void {
   // TOUCH updates access times even with CLIENT NO-TOUCH.
@@ -12,18 +13,15 @@ function touchOne({ args, keyspace }: CommandContext, i: number): boolean {
   return keyspace.find(args.bytes, args.start(i), args.end(i)) !== 'none';
 }
 
-export const touch: CommandSpec = {
+export const touch = genericCommand({
   name: 'touch',
   arity: -2,
-  group: 'generic',
   since: '3.2.1',
   summary: 'Marks keys as accessed and returns how many exist.',
   complexity: 'O(N), N = keys',
   flags: ['readonly', 'fast'],
-  categories: ['keyspace', 'read'],
-  keys: [{ flags: ['RO'], begin: { index: 1 }, find: { last: -1, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0, flags: ['multiple'] }],
+  keys: [remainingKeys(1, ['RO'])],
+  arguments: [KEYS],
   tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
   run,
-};
+});

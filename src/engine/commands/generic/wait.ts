@@ -4,7 +4,8 @@
  * on disk.
  */
 import { answerOrBlock, timeoutArgument } from '#engine/commands/blocked-command.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { genericCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { ReplicationWait } from './await-replication.ts';
 
@@ -29,10 +30,9 @@ function answer({ reply }: CommandContext, _locals: number, replicas: number): v
   reply.integer(replicas);
 }
 
-export const wait: CommandSpec = {
+export const wait = genericCommand({
   name: 'wait',
   arity: 3,
-  group: 'generic',
   since: '3.0.0',
   summary: "Waits until a given number of replicas have this connection's writes on disk.",
   complexity: 'O(1)',
@@ -46,4 +46,4 @@ export const wait: CommandSpec = {
   ],
   tips: ['request_policy:all_shards', 'response_policy:agg_min'],
   run,
-};
+});

@@ -4,7 +4,8 @@
  * append-only file and is always enabled.
  */
 import { answerOrBlock, timeoutArgument } from '#engine/commands/blocked-command.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { genericCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { ReplicationWait } from './await-replication.ts';
 
@@ -40,10 +41,9 @@ function answer({ reply }: CommandContext, locals: number, replicas: number): vo
   reply.integer(replicas);
 }
 
-export const waitaof: CommandSpec = {
+export const waitaof = genericCommand({
   name: 'waitaof',
   arity: 4,
-  group: 'generic',
   since: '7.2.0',
   summary:
     "Waits until the primary and a given number of replicas have this connection's writes on disk.",
@@ -59,4 +59,4 @@ export const waitaof: CommandSpec = {
   ],
   tips: ['request_policy:all_shards', 'response_policy:agg_min'],
   run,
-};
+});

@@ -1,7 +1,8 @@
 /** Implements GEOADD, which stores the positions of members as scores in a sorted set. */
+import { geoCommand, KEY, oneKey, pureToken } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
 import { findMember } from '#engine/commands/sorted-set/find-sorted-set.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { readPosition } from './position-arguments.ts';
@@ -78,28 +79,22 @@ function addPositions(context: CommandContext, from: number, options: number): v
   reply.integer((options & CH) !== 0 ? added + updated : added);
 }
 
-export const geoadd: CommandSpec = {
+export const geoadd = geoCommand({
   name: 'geoadd',
   arity: -5,
-  group: 'geo',
   since: '3.2.0',
   summary: 'Stores the longitude and latitude of members in a sorted set.',
   complexity: 'O(log(N)) per member, N = members of the key',
   flags: ['write', 'denyoom'],
-  categories: ['geo', 'write'],
-  keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RW', 'update'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     {
       name: 'condition',
       since: '6.2.0',
       type: 'oneof',
       flags: ['optional'],
-      arguments: [
-        { name: 'nx', type: 'pure-token', token: 'NX' },
-        { name: 'xx', type: 'pure-token', token: 'XX' },
-      ],
+      arguments: [pureToken('NX'), pureToken('XX')],
     },
     { name: 'change', since: '6.2.0', type: 'pure-token', token: 'CH', flags: ['optional'] },
     {
@@ -114,4 +109,4 @@ export const geoadd: CommandSpec = {
     },
   ],
   run,
-};
+});

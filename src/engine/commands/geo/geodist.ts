@@ -1,6 +1,7 @@
 /** Implements GEODIST, which returns the distance between two members. */
+import { geoCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { findSortedSet } from '#engine/commands/sorted-set/find-sorted-set.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { distanceBetween } from './distance.ts';
 import { findPosition, metersOfUnit, replyDistance, UNIT_ARGUMENT } from './position-arguments.ts';
@@ -28,22 +29,19 @@ function run(context: CommandContext): void {
   replyDistance(context, distance / meters);
 }
 
-export const geodist: CommandSpec = {
+export const geodist = geoCommand({
   name: 'geodist',
   arity: -4,
-  group: 'geo',
   since: '3.2.0',
   summary: 'Returns the distance between the positions of two members.',
   complexity: 'O(1)',
   flags: ['readonly'],
-  categories: ['geo', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'member1', type: 'string' },
     { name: 'member2', type: 'string' },
     { ...UNIT_ARGUMENT, flags: ['optional'] },
   ],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements GEOHASH, which returns the positions of members as geohash strings. */
+import { geoCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { findSortedSet } from '#engine/commands/sorted-set/find-sorted-set.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findPosition } from './position-arguments.ts';
 import { geohashString, type Position } from './position-score.ts';
 
@@ -17,20 +18,14 @@ function run(context: CommandContext): void {
   }
 }
 
-export const geohash: CommandSpec = {
+export const geohash = geoCommand({
   name: 'geohash',
   arity: -2,
-  group: 'geo',
   since: '3.2.0',
   summary: 'Returns the positions of members as geohash strings.',
   complexity: 'O(1) per member',
   flags: ['readonly'],
-  categories: ['geo', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'member', type: 'string', flags: ['optional', 'multiple'] },
-  ],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY, { name: 'member', type: 'string', flags: ['optional', 'multiple'] }],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements GEORADIUS_RO, the read-only variant of GEORADIUS. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { geoCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { UNIT_ARGUMENT } from './position-arguments.ts';
 import { search } from './search.ts';
 import { GEORADIUS_COUNT_ARGUMENT, ORDER_ARGUMENT, WITH_ARGUMENTS } from './search-arguments.ts';
@@ -8,21 +9,18 @@ function run(context: CommandContext): void {
   search(context, { center: 'coordinates', sourceAt: 1 });
 }
 
-export const georadiusRo: CommandSpec = {
+export const georadiusRo = geoCommand({
   name: 'georadius_ro',
   arity: -6,
-  group: 'geo',
   since: '3.2.10',
   deprecated: { since: '6.2.0', replacedBy: '`GEOSEARCH` with the `BYRADIUS` argument' },
   summary: 'Returns the members within a radius of a position.',
   complexity:
     'O(N + log(M)), N = members in the cells that the shape touches, M = members of the key',
   flags: ['readonly'],
-  categories: ['geo', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'longitude', type: 'double' },
     { name: 'latitude', type: 'double' },
     { name: 'radius', type: 'double' },
@@ -32,4 +30,4 @@ export const georadiusRo: CommandSpec = {
     ORDER_ARGUMENT,
   ],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements GEORADIUSBYMEMBER_RO, the read-only variant of GEORADIUSBYMEMBER. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { geoCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { UNIT_ARGUMENT } from './position-arguments.ts';
 import { search } from './search.ts';
 import { COUNT_ARGUMENT, ORDER_ARGUMENT, WITH_ARGUMENTS } from './search-arguments.ts';
@@ -8,10 +9,9 @@ function run(context: CommandContext): void {
   search(context, { center: 'member', sourceAt: 1 });
 }
 
-export const georadiusbymemberRo: CommandSpec = {
+export const georadiusbymemberRo = geoCommand({
   name: 'georadiusbymember_ro',
   arity: -5,
-  group: 'geo',
   since: '3.2.10',
   deprecated: {
     since: '6.2.0',
@@ -21,11 +21,9 @@ export const georadiusbymemberRo: CommandSpec = {
   complexity:
     'O(N + log(M)), N = members in the cells that the shape touches, M = members of the key',
   flags: ['readonly'],
-  categories: ['geo', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'member', type: 'string' },
     { name: 'radius', type: 'double' },
     UNIT_ARGUMENT,
@@ -34,4 +32,4 @@ export const georadiusbymemberRo: CommandSpec = {
     ORDER_ARGUMENT,
   ],
   run,
-};
+});

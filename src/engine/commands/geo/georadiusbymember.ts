@@ -1,5 +1,6 @@
 /** Implements GEORADIUSBYMEMBER, which finds the members within a radius of a given member. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { geoCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { UNIT_ARGUMENT } from './position-arguments.ts';
 import { search } from './search.ts';
 import {
@@ -14,10 +15,9 @@ function run(context: CommandContext): void {
   search(context, { center: 'member', sourceAt: 1, mayStore: true });
 }
 
-export const georadiusbymember: CommandSpec = {
+export const georadiusbymember = geoCommand({
   name: 'georadiusbymember',
   arity: -5,
-  group: 'geo',
   since: '3.2.0',
   deprecated: {
     since: '6.2.0',
@@ -27,15 +27,9 @@ export const georadiusbymember: CommandSpec = {
   complexity:
     'O(N + log(M)), N = members in the cells that the shape touches, M = members of the key',
   flags: ['write', 'denyoom'],
-  categories: ['geo', 'write'],
-  keys: [
-    { flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } },
-    storeKeySpec('STORE', 5),
-    storeKeySpec('STOREDIST', 5),
-  ],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access']), storeKeySpec('STORE', 5), storeKeySpec('STOREDIST', 5)],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'member', type: 'string' },
     { name: 'radius', type: 'double' },
     UNIT_ARGUMENT,
@@ -45,4 +39,4 @@ export const georadiusbymember: CommandSpec = {
     STORE_ARGUMENT,
   ],
   run,
-};
+});

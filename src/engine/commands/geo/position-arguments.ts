@@ -1,4 +1,5 @@
 /** Parses the position and unit arguments of geo commands, and writes positions and distances to replies. */
+import { pureToken } from '#engine/commands/define.ts';
 import { findMember } from '#engine/commands/sorted-set/find-sorted-set.ts';
 import type { ArgumentDoc, CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
@@ -10,12 +11,7 @@ const UNITS = { M: 1, KM: 1000, FT: 0.3048, MI: 1609.34 } as const;
 export const UNIT_ARGUMENT: ArgumentDoc = {
   name: 'unit',
   type: 'oneof',
-  arguments: [
-    { name: 'm', type: 'pure-token', token: 'M' },
-    { name: 'km', type: 'pure-token', token: 'KM' },
-    { name: 'ft', type: 'pure-token', token: 'FT' },
-    { name: 'mi', type: 'pure-token', token: 'MI' },
-  ],
+  arguments: [pureToken('M'), pureToken('KM'), pureToken('FT'), pureToken('MI')],
 };
 
 /** Returns the meters per unit for the unit in argument `i`. Writes an error and returns 0 if the unit is unknown. */

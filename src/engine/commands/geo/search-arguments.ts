@@ -1,4 +1,5 @@
 /** COMMAND DOCS descriptions and key specs for the arguments that the geo search commands share. */
+import { optionalToken, pureToken } from '#engine/commands/define.ts';
 import type { ArgumentDoc, KeySpec } from '#engine/commands/spec.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { UNIT_ARGUMENT } from './position-arguments.ts';
@@ -47,13 +48,10 @@ export const ORDER_ARGUMENT: ArgumentDoc = {
   name: 'order',
   type: 'oneof',
   flags: ['optional'],
-  arguments: [
-    { name: 'asc', type: 'pure-token', token: 'ASC' },
-    { name: 'desc', type: 'pure-token', token: 'DESC' },
-  ],
+  arguments: [pureToken('ASC'), pureToken('DESC')],
 };
 
-const ANY: ArgumentDoc = { name: 'any', type: 'pure-token', token: 'ANY', flags: ['optional'] };
+const ANY: ArgumentDoc = optionalToken('ANY');
 
 export const COUNT_ARGUMENT = countWith(ANY);
 /** GEORADIUS also documents the version that added ANY. */
@@ -69,9 +67,9 @@ function countWith(any: ArgumentDoc): ArgumentDoc {
 }
 
 export const WITH_ARGUMENTS: readonly ArgumentDoc[] = [
-  { name: 'withcoord', type: 'pure-token', token: 'WITHCOORD', flags: ['optional'] },
-  { name: 'withdist', type: 'pure-token', token: 'WITHDIST', flags: ['optional'] },
-  { name: 'withhash', type: 'pure-token', token: 'WITHHASH', flags: ['optional'] },
+  optionalToken('WITHCOORD'),
+  optionalToken('WITHDIST'),
+  optionalToken('WITHHASH'),
 ];
 
 /** The STORE and STOREDIST options of GEORADIUS and GEORADIUSBYMEMBER, which declare their key specs in this order. */

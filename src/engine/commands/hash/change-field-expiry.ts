@@ -1,4 +1,5 @@
 /** Shared implementation of HEXPIRE, HPEXPIRE, HEXPIREAT and HPEXPIREAT, which set the expiry of hash fields. */
+import { pureToken } from '#engine/commands/define.ts';
 import type { TimeForm } from '#engine/commands/expiry.ts';
 import { raise, raiseShrunk } from '#engine/commands/notify.ts';
 import type { ArgumentDoc, CommandContext } from '#engine/commands/spec.ts';
@@ -21,12 +22,7 @@ export const CONDITION_ARGUMENT: ArgumentDoc = {
   name: 'condition',
   type: 'oneof',
   flags: ['optional'],
-  arguments: [
-    { name: 'nx', type: 'pure-token', token: 'NX' },
-    { name: 'xx', type: 'pure-token', token: 'XX' },
-    { name: 'gt', type: 'pure-token', token: 'GT' },
-    { name: 'lt', type: 'pure-token', token: 'LT' },
-  ],
+  arguments: [pureToken('NX'), pureToken('XX'), pureToken('GT'), pureToken('LT')],
 };
 
 export function changeFieldExpiry(context: CommandContext, form: TimeForm, command: string): void {

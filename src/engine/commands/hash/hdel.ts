@@ -1,6 +1,7 @@
 /** Implements HDEL, which removes fields from a hash. */
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { raiseShrunk } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findHash } from './find-hash.ts';
 
 function run(context: CommandContext): void {
@@ -23,20 +24,14 @@ function run(context: CommandContext): void {
   reply.integer(deleted);
 }
 
-export const hdel: CommandSpec = {
+export const hdel = hashCommand({
   name: 'hdel',
   arity: -3,
-  group: 'hash',
   since: '2.0.0',
   summary: 'Removes fields from a hash, and deletes the key if no field remains.',
   complexity: 'O(N), N = fields named',
   flags: ['write', 'fast'],
-  categories: ['hash', 'write'],
-  keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'field', type: 'string', flags: ['multiple'] },
-  ],
+  keys: [oneKey(1, ['RW', 'delete'])],
+  arguments: [KEY, { name: 'field', type: 'string', flags: ['multiple'] }],
   run,
-};
+});

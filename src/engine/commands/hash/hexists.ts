@@ -1,5 +1,6 @@
 /** Implements HEXISTS, which checks whether a hash has a field. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findField, findHash } from './find-hash.ts';
 
 function run(context: CommandContext): void {
@@ -8,20 +9,14 @@ function run(context: CommandContext): void {
   context.reply.integer(found === 'found' && findField(context, 2) ? 1 : 0);
 }
 
-export const hexists: CommandSpec = {
+export const hexists = hashCommand({
   name: 'hexists',
   arity: 3,
-  group: 'hash',
   since: '2.0.0',
   summary: 'Checks whether a hash has a field.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
-  categories: ['hash', 'read'],
-  keys: [{ flags: ['RO'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'field', type: 'string' },
-  ],
+  keys: [oneKey(1, ['RO'])],
+  arguments: [KEY, { name: 'field', type: 'string' }],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements HEXPIREAT, which sets the expiry of hash fields to a Unix time in seconds. */
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { TIME_FORMS } from '#engine/commands/expiry.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { changeFieldExpiry, CONDITION_ARGUMENT } from './change-field-expiry.ts';
 import { FIELDS_ARGUMENT } from './field-arguments.ts';
 
@@ -8,23 +9,20 @@ function run(context: CommandContext): void {
   changeFieldExpiry(context, TIME_FORMS.EXAT, 'hexpireat');
 }
 
-export const hexpireat: CommandSpec = {
+export const hexpireat = hashCommand({
   name: 'hexpireat',
   arity: -6,
-  group: 'hash',
   since: '7.4.0',
   summary: 'Sets the expiry of hash fields to a Unix time in seconds.',
   complexity: 'O(N), N = fields named',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['hash', 'write'],
-  keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RW', 'update'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'unix-time-seconds', type: 'unix-time' },
     CONDITION_ARGUMENT,
     FIELDS_ARGUMENT,
   ],
   formatLevel: 2,
   run,
-};
+});

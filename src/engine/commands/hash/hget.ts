@@ -1,5 +1,6 @@
 /** Implements HGET, which returns the value of a hash field. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findField, findHash, replyFieldValue } from './find-hash.ts';
 
 function run(context: CommandContext): void {
@@ -9,20 +10,14 @@ function run(context: CommandContext): void {
   else context.reply.null();
 }
 
-export const hget: CommandSpec = {
+export const hget = hashCommand({
   name: 'hget',
   arity: 3,
-  group: 'hash',
   since: '2.0.0',
   summary: 'Returns the value of one hash field, or null if it does not exist.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
-  categories: ['hash', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'field', type: 'string' },
-  ],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY, { name: 'field', type: 'string' }],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements HGETALL, which returns all fields and values of a hash. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findHash, replyField, replyFieldValue } from './find-hash.ts';
 
 function run(context: CommandContext): void {
@@ -18,18 +19,15 @@ function run(context: CommandContext): void {
   }
 }
 
-export const hgetall: CommandSpec = {
+export const hgetall = hashCommand({
   name: 'hgetall',
   arity: 2,
-  group: 'hash',
   since: '2.0.0',
   summary: 'Returns every field of a hash with its value.',
   complexity: 'O(N), N = fields of the hash',
   flags: ['readonly'],
-  categories: ['hash', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY],
   tips: ['nondeterministic_output_order'],
   run,
-};
+});

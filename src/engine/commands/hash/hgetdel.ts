@@ -1,6 +1,7 @@
 /** Implements HGETDEL, which returns the values of hash fields and deletes the fields. */
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { raiseShrunk } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { FIELDS_ARGUMENT, findKeyAndField, firstFieldAt } from './field-arguments.ts';
 import { findHash, replyFieldValue } from './find-hash.ts';
 
@@ -24,23 +25,14 @@ function run(context: CommandContext): void {
   if (deleted > 0) raiseShrunk(context, 'hdel');
 }
 
-export const hgetdel: CommandSpec = {
+export const hgetdel = hashCommand({
   name: 'hgetdel',
   arity: -5,
-  group: 'hash',
   since: '8.0.0',
   summary: 'Returns the values of hash fields and removes the fields.',
   complexity: 'O(N), N = fields named',
   flags: ['write', 'fast'],
-  categories: ['hash', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'delete'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-  ],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }, FIELDS_ARGUMENT],
+  keys: [oneKey(1, ['RW', 'access', 'delete'])],
+  arguments: [KEY, FIELDS_ARGUMENT],
   run,
-};
+});

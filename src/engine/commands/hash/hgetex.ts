@@ -1,7 +1,8 @@
 /** Implements HGETEX, which returns the values of hash fields and can change their expiry. */
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { expirationArgument, TIME_FORMS, TIME_OPTIONS } from '#engine/commands/expiry.ts';
 import { raise, raiseShrunk } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import {
   expireField,
   FIELDS_ARGUMENT,
@@ -42,28 +43,15 @@ function run(context: CommandContext): void {
   else if (deleted > 0) raiseShrunk(context, 'hdel');
 }
 
-export const hgetex: CommandSpec = {
+export const hgetex = hashCommand({
   name: 'hgetex',
   arity: -5,
-  group: 'hash',
   since: '8.0.0',
   summary: 'Returns the values of hash fields and optionally sets or removes their expiry.',
   complexity: 'O(N), N = fields named',
   flags: ['write', 'fast'],
-  categories: ['hash', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'update'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-  ],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    expirationArgument('PERSIST'),
-    FIELDS_ARGUMENT,
-  ],
+  keys: [oneKey(1, ['RW', 'access', 'update'])],
+  arguments: [KEY, expirationArgument('PERSIST'), FIELDS_ARGUMENT],
   formatLevel: 2,
   run,
-};
+});

@@ -1,7 +1,8 @@
 /** Implements HINCRBY, which adds an integer to the value of a hash field. */
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { putInteger } from '#engine/commands/integer-text.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { addInt64, type Int64, parseInt64 } from '#protocol/resp/number.ts';
 import { findField, findHash, setFieldTo } from './find-hash.ts';
@@ -38,27 +39,14 @@ function run(context: CommandContext): void {
   reply.integer(sum);
 }
 
-export const hincrby: CommandSpec = {
+export const hincrby = hashCommand({
   name: 'hincrby',
   arity: 4,
-  group: 'hash',
   since: '2.0.0',
   summary: 'Adds an integer to the value of a hash field; a missing field counts as 0.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['hash', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'update'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-  ],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'field', type: 'string' },
-    { name: 'increment', type: 'integer' },
-  ],
+  keys: [oneKey(1, ['RW', 'access', 'update'])],
+  arguments: [KEY, { name: 'field', type: 'string' }, { name: 'increment', type: 'integer' }],
   run,
-};
+});

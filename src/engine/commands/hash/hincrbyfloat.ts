@@ -3,8 +3,9 @@
  * data/long-double.ts.
  */
 import { fromLatin1, latin1 } from '#base/bytes.ts';
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import {
   addLongDouble,
   formatLongDouble,
@@ -46,28 +47,15 @@ function run(context: CommandContext): void {
   reply.bulk(text);
 }
 
-export const hincrbyfloat: CommandSpec = {
+export const hincrbyfloat = hashCommand({
   name: 'hincrbyfloat',
   arity: 4,
-  group: 'hash',
   since: '2.6.0',
   summary:
     'Adds a floating-point number to the value of a hash field; a missing field counts as 0.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['hash', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'update'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-  ],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'field', type: 'string' },
-    { name: 'increment', type: 'double' },
-  ],
+  keys: [oneKey(1, ['RW', 'access', 'update'])],
+  arguments: [KEY, { name: 'field', type: 'string' }, { name: 'increment', type: 'double' }],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements HLEN, which counts the fields of a hash. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findHash } from './find-hash.ts';
 
 function run(context: CommandContext): void {
@@ -8,17 +9,14 @@ function run(context: CommandContext): void {
   else if (found === 'none') context.reply.integer(0);
 }
 
-export const hlen: CommandSpec = {
+export const hlen = hashCommand({
   name: 'hlen',
   arity: 2,
-  group: 'hash',
   since: '2.0.0',
   summary: 'Counts the fields of a hash.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
-  categories: ['hash', 'read'],
-  keys: [{ flags: ['RO'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(1, ['RO'])],
+  arguments: [KEY],
   run,
-};
+});

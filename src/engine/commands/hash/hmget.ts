@@ -1,5 +1,6 @@
 /** Implements HMGET, which returns the values of several hash fields. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findField, findHash, replyFieldValue } from './find-hash.ts';
 
 function run(context: CommandContext): void {
@@ -13,20 +14,14 @@ function run(context: CommandContext): void {
   }
 }
 
-export const hmget: CommandSpec = {
+export const hmget = hashCommand({
   name: 'hmget',
   arity: -3,
-  group: 'hash',
   since: '2.0.0',
   summary: 'Returns the values of the given hash fields, with null for each missing field.',
   complexity: 'O(N), N = fields named',
   flags: ['readonly', 'fast'],
-  categories: ['hash', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'field', type: 'string', flags: ['multiple'] },
-  ],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY, { name: 'field', type: 'string', flags: ['multiple'] }],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements HPERSIST, which removes the expiry of hash fields. */
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { expireField, FIELDS_ARGUMENT, findKeyAndField, firstFieldAt } from './field-arguments.ts';
 import { findHash } from './find-hash.ts';
 
@@ -28,17 +29,14 @@ function run(context: CommandContext): void {
   if (updated > 0) raise(context, 'hpersist');
 }
 
-export const hpersist: CommandSpec = {
+export const hpersist = hashCommand({
   name: 'hpersist',
   arity: -5,
-  group: 'hash',
   since: '7.4.0',
   summary: 'Removes the expiry of hash fields.',
   complexity: 'O(N), N = fields named',
   flags: ['write', 'fast'],
-  categories: ['hash', 'write'],
-  keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }, FIELDS_ARGUMENT],
+  keys: [oneKey(1, ['RW', 'update'])],
+  arguments: [KEY, FIELDS_ARGUMENT],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements HPEXPIRE, which sets the time to live of hash fields in milliseconds. */
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { TIME_FORMS } from '#engine/commands/expiry.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { changeFieldExpiry, CONDITION_ARGUMENT } from './change-field-expiry.ts';
 import { FIELDS_ARGUMENT } from './field-arguments.ts';
 
@@ -8,23 +9,15 @@ function run(context: CommandContext): void {
   changeFieldExpiry(context, TIME_FORMS.PX, 'hpexpire');
 }
 
-export const hpexpire: CommandSpec = {
+export const hpexpire = hashCommand({
   name: 'hpexpire',
   arity: -6,
-  group: 'hash',
   since: '7.4.0',
   summary: 'Sets the time to live of hash fields in milliseconds.',
   complexity: 'O(N), N = fields named',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['hash', 'write'],
-  keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'milliseconds', type: 'integer' },
-    CONDITION_ARGUMENT,
-    FIELDS_ARGUMENT,
-  ],
+  keys: [oneKey(1, ['RW', 'update'])],
+  arguments: [KEY, { name: 'milliseconds', type: 'integer' }, CONDITION_ARGUMENT, FIELDS_ARGUMENT],
   formatLevel: 2,
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements HPEXPIRETIME, which returns the expiry of hash fields as Unix times in milliseconds. */
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { TIME_FORMS } from '#engine/commands/expiry.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { FIELDS_ARGUMENT } from './field-arguments.ts';
 import { replyFieldTimes } from './reply-field-times.ts';
 
@@ -8,17 +9,14 @@ function run(context: CommandContext): void {
   replyFieldTimes(context, TIME_FORMS.PXAT);
 }
 
-export const hpexpiretime: CommandSpec = {
+export const hpexpiretime = hashCommand({
   name: 'hpexpiretime',
   arity: -5,
-  group: 'hash',
   since: '7.4.0',
   summary: 'Returns the expiry of hash fields as Unix times in milliseconds.',
   complexity: 'O(N), N = fields named',
   flags: ['readonly', 'fast'],
-  categories: ['hash', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }, FIELDS_ARGUMENT],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY, FIELDS_ARGUMENT],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements HRANDFIELD, which returns random fields of a hash. */
+import { hashCommand, KEY, oneKey, optionalToken } from '#engine/commands/define.ts';
 import { MemberBuffer } from '#engine/commands/set/member-buffer.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findHash, replyField, replyFieldValue } from './find-hash.ts';
 
@@ -96,29 +97,23 @@ function replyOne(context: CommandContext, withValues: boolean): void {
   if (withValues) replyFieldValue(context);
 }
 
-export const hrandfield: CommandSpec = {
+export const hrandfield = hashCommand({
   name: 'hrandfield',
   arity: -2,
-  group: 'hash',
   since: '6.2.0',
   summary: 'Returns random fields of a hash, optionally with their values.',
   complexity: 'O(N), N = fields returned, or all fields if the count is large',
   flags: ['readonly'],
-  categories: ['hash', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     {
       name: 'options',
       type: 'block',
       flags: ['optional'],
-      arguments: [
-        { name: 'count', type: 'integer' },
-        { name: 'withvalues', type: 'pure-token', token: 'WITHVALUES', flags: ['optional'] },
-      ],
+      arguments: [{ name: 'count', type: 'integer' }, optionalToken('WITHVALUES')],
     },
   ],
   tips: ['nondeterministic_output'],
   run,
-};
+});

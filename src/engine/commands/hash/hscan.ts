@@ -1,6 +1,7 @@
 /** Implements HSCAN, which iterates over the fields of a hash with a cursor. */
+import { defineCommand, hashCommand, KEY, oneKey, optionalToken } from '#engine/commands/define.ts';
 import { type Elements, scanCollection } from '#engine/commands/scan-collection.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findHash, replyField, replyFieldValue } from './find-hash.ts';
 
 function open(context: CommandContext): Elements {
@@ -24,33 +25,27 @@ function run(context: CommandContext): void {
   scanCollection(context, findHash, open);
 }
 
-export const hscan: CommandSpec = {
+export const hscan = hashCommand({
   name: 'hscan',
   arity: -3,
-  group: 'hash',
   since: '2.8.0',
   summary: 'Returns the next fields and values of a cursor-based scan of a hash.',
   complexity: 'O(1) per call, O(N) for a full scan, N = fields',
   flags: ['readonly'],
-  categories: ['hash', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'cursor', type: 'integer' },
     { name: 'pattern', type: 'pattern', token: 'MATCH', flags: ['optional'] },
     { name: 'count', type: 'integer', token: 'COUNT', flags: ['optional'] },
   ],
   tips: ['nondeterministic_output'],
   run,
-};
+});
 
 /** The variant that accepts NOVALUES, which Redis 7.4 added. */
-export const hscanWithNoValues: CommandSpec = {
+export const hscanWithNoValues = defineCommand({
   ...hscan,
-  arguments: [
-    ...(hscan.arguments ?? []),
-    { name: 'novalues', type: 'pure-token', token: 'NOVALUES', flags: ['optional'] },
-  ],
+  arguments: [...(hscan.arguments ?? []), optionalToken('NOVALUES')],
   run: (context) => scanCollection(context, findHash, open, 'NOVALUES'),
-};
+});

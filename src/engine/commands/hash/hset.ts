@@ -1,5 +1,6 @@
 /** Implements HSET, which sets fields of a hash. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { setFields } from './set-fields.ts';
 
 function run(context: CommandContext): void {
@@ -7,19 +8,16 @@ function run(context: CommandContext): void {
   if (created !== undefined) context.reply.integer(created);
 }
 
-export const hset: CommandSpec = {
+export const hset = hashCommand({
   name: 'hset',
   arity: -4,
-  group: 'hash',
   since: '2.0.0',
   summary: 'Sets hash fields and returns the number of fields that are new.',
   complexity: 'O(N), N = fields given',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['hash', 'write'],
-  keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RW', 'update'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     {
       name: 'data',
       type: 'block',
@@ -31,4 +29,4 @@ export const hset: CommandSpec = {
     },
   ],
   run,
-};
+});

@@ -1,7 +1,8 @@
 /** Implements HSETEX, which sets hash fields with an optional expiry and conditions. */
+import { hashCommand, KEY, oneKey, pureToken } from '#engine/commands/define.ts';
 import { expirationArgument, TIME_FORMS, TIME_OPTIONS } from '#engine/commands/expiry.ts';
 import { raise, raiseShrunk } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { hasValidVectors } from './check-vectors.ts';
 import { findKeyAndField, readFieldTime } from './field-arguments.ts';
@@ -130,36 +131,27 @@ function readFields({ args, reply }: CommandContext, at: number, options: Option
   return true;
 }
 
-export const hsetex: CommandSpec = {
+export const hsetex = hashCommand({
   name: 'hsetex',
   arity: -6,
-  group: 'hash',
   since: '8.0.0',
   summary: 'Sets hash fields, with optional conditions and one expiry for all of them.',
   complexity: 'O(N), N = fields named',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['hash', 'write'],
-  keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RW', 'update'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     {
       name: 'key-condition',
       type: 'oneof',
       flags: ['optional'],
-      arguments: [
-        { name: 'nx', type: 'pure-token', token: 'NX' },
-        { name: 'xx', type: 'pure-token', token: 'XX' },
-      ],
+      arguments: [pureToken('NX'), pureToken('XX')],
     },
     {
       name: 'condition',
       type: 'oneof',
       flags: ['optional'],
-      arguments: [
-        { name: 'fnx', type: 'pure-token', token: 'FNX' },
-        { name: 'fxx', type: 'pure-token', token: 'FXX' },
-      ],
+      arguments: [pureToken('FNX'), pureToken('FXX')],
     },
     expirationArgument('KEEPTTL'),
     {
@@ -182,4 +174,4 @@ export const hsetex: CommandSpec = {
   ],
   formatLevel: 2,
   run,
-};
+});

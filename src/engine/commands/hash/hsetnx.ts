@@ -1,6 +1,7 @@
 /** Implements HSETNX, which sets a hash field if it does not exist. */
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { hasValidVectors } from './check-vectors.ts';
 import { findField, findHash, setField } from './find-hash.ts';
 
@@ -16,21 +17,14 @@ function run(context: CommandContext): void {
   context.reply.integer(1);
 }
 
-export const hsetnx: CommandSpec = {
+export const hsetnx = hashCommand({
   name: 'hsetnx',
   arity: 4,
-  group: 'hash',
   since: '2.0.0',
   summary: 'Sets a hash field if it does not exist yet.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['hash', 'write'],
-  keys: [{ flags: ['RW', 'insert'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'field', type: 'string' },
-    { name: 'value', type: 'string' },
-  ],
+  keys: [oneKey(1, ['RW', 'insert'])],
+  arguments: [KEY, { name: 'field', type: 'string' }, { name: 'value', type: 'string' }],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements HSTRLEN, which returns the length of a hash field's value. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findField, findHash } from './find-hash.ts';
 
 function run(context: CommandContext): void {
@@ -10,20 +11,14 @@ function run(context: CommandContext): void {
   reply.integer(there ? keyspace.hashes.value.length : 0);
 }
 
-export const hstrlen: CommandSpec = {
+export const hstrlen = hashCommand({
   name: 'hstrlen',
   arity: 3,
-  group: 'hash',
   since: '3.2.0',
   summary: "Returns the length in bytes of a hash field's value.",
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
-  categories: ['hash', 'read'],
-  keys: [{ flags: ['RO'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'field', type: 'string' },
-  ],
+  keys: [oneKey(1, ['RO'])],
+  arguments: [KEY, { name: 'field', type: 'string' }],
   run,
-};
+});

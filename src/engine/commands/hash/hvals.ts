@@ -1,5 +1,6 @@
 /** Implements HVALS, which returns the values of a hash. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { hashCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findHash, replyFieldValue } from './find-hash.ts';
 
 function run(context: CommandContext): void {
@@ -15,18 +16,15 @@ function run(context: CommandContext): void {
   for (let more = hashes.first(); more; more = hashes.next()) replyFieldValue(context);
 }
 
-export const hvals: CommandSpec = {
+export const hvals = hashCommand({
   name: 'hvals',
   arity: 2,
-  group: 'hash',
   since: '2.0.0',
   summary: 'Lists the values of a hash, without the field names.',
   complexity: 'O(N), N = fields of the hash',
   flags: ['readonly'],
-  categories: ['hash', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY],
   tips: ['nondeterministic_output_order'],
   run,
-};
+});

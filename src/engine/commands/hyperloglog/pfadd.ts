@@ -1,6 +1,7 @@
 /** Implements PFADD, which adds elements to a HyperLogLog. */
+import { hyperLogLogCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { element, hashElement } from './element-hash.ts';
 import { findHyperLogLog, loadRegisters, storeRegisters } from './find-hyperloglog.ts';
@@ -72,20 +73,14 @@ function addToDense(context: CommandContext): number {
   return isChanged;
 }
 
-export const pfadd: CommandSpec = {
+export const pfadd = hyperLogLogCommand({
   name: 'pfadd',
   arity: -2,
-  group: 'hyperloglog',
   since: '2.8.9',
   summary: 'Adds elements to a HyperLogLog and reports whether it changed.',
   complexity: 'O(1) per element',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['hyperloglog', 'write'],
-  keys: [{ flags: ['RW', 'insert'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'element', type: 'string', flags: ['optional', 'multiple'] },
-  ],
+  keys: [oneKey(1, ['RW', 'insert'])],
+  arguments: [KEY, { name: 'element', type: 'string', flags: ['optional', 'multiple'] }],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements PFCOUNT, which estimates the number of distinct elements in one or more HyperLogLogs. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { hyperLogLogCommand, KEYS, remainingKeys } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { toInt64 } from '#protocol/resp/number.ts';
 import { estimate } from './estimate.ts';
@@ -59,17 +60,14 @@ function countOne(context: CommandContext): void {
   keyspace.overwrite(args.bytes, args.start(1), args.end(1), COUNT_AT, count, 0, count.length);
 }
 
-export const pfcount: CommandSpec = {
+export const pfcount = hyperLogLogCommand({
   name: 'pfcount',
   arity: -2,
-  group: 'hyperloglog',
   since: '2.8.9',
   summary: 'Estimates the number of distinct elements added to one or more HyperLogLogs.',
   complexity: 'O(1) for one key, O(N) for N keys, with a large constant',
   flags: ['readonly', 'may_replicate'],
-  categories: ['hyperloglog', 'read'],
-  keys: [{ flags: ['RW', 'access'], begin: { index: 1 }, find: { last: -1, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0, flags: ['multiple'] }],
+  keys: [remainingKeys(1, ['RW', 'access'])],
+  arguments: [KEYS],
   run,
-};
+});

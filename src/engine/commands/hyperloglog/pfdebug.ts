@@ -1,5 +1,6 @@
 /** Implements PFDEBUG, which inspects or converts the encoding of a HyperLogLog. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { hyperLogLogCommand, KEY, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findHyperLogLog, loadRegisters, storeRegisters } from './find-hyperloglog.ts';
 import { denseRegister, describeRuns, HEADER_BYTES, isDense, REGISTERS } from './registers.ts';
@@ -43,20 +44,15 @@ function replyRegisters({ args, keyspace, reply }: CommandContext): void {
   }
 }
 
-export const pfdebug: CommandSpec = {
+export const pfdebug = hyperLogLogCommand({
   name: 'pfdebug',
   arity: 3,
-  group: 'hyperloglog',
   since: '2.8.9',
   summary: 'Inspects or converts the internal encoding of a HyperLogLog.',
   complexity: 'O(N), N = bytes of the value',
   flags: ['write', 'denyoom', 'admin'],
   categories: ['admin', 'dangerous', 'hyperloglog', 'write'],
-  keys: [{ flags: ['RW', 'access'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'subcommand', type: 'string' },
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-  ],
+  keys: [oneKey(2, ['RW', 'access'])],
+  arguments: [{ name: 'subcommand', type: 'string' }, KEY],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements PFMERGE, which merges several HyperLogLogs into one. */
+import { hyperLogLogCommand, oneKey, remainingKeys } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findHyperLogLog, loadRegisters, storeRegisters } from './find-hyperloglog.ts';
 import { isDense, REGISTERS, mergeInto } from './registers.ts';
@@ -32,27 +33,17 @@ function run(context: CommandContext): void {
   reply.ok();
 }
 
-export const pfmerge: CommandSpec = {
+export const pfmerge = hyperLogLogCommand({
   name: 'pfmerge',
   arity: -2,
-  group: 'hyperloglog',
   since: '2.8.9',
   summary: 'Merges HyperLogLogs into a destination key, keeping the elements that it already has.',
   complexity: 'O(N), N = keys, with a large constant',
   flags: ['write', 'denyoom'],
-  categories: ['hyperloglog', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'insert'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-    { flags: ['RO', 'access'], begin: { index: 2 }, find: { last: -1, step: 1, limit: 0 } },
-  ],
-  scope: 'keys',
+  keys: [oneKey(1, ['RW', 'access', 'insert']), remainingKeys(2, ['RO', 'access'])],
   arguments: [
     { name: 'destkey', type: 'key', keySpecIndex: 0 },
     { name: 'sourcekey', type: 'key', keySpecIndex: 1, flags: ['optional', 'multiple'] },
   ],
   run,
-};
+});

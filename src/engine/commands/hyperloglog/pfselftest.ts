@@ -1,5 +1,6 @@
 /** Implements PFSELFTEST, which checks the accuracy of HyperLogLog estimates. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { hyperLogLogCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { element, hashElement } from './element-hash.ts';
 import { estimate } from './estimate.ts';
@@ -46,16 +47,14 @@ function estimateOf(registers: Registers): number {
   return estimate(histogram);
 }
 
-export const pfselftest: CommandSpec = {
+export const pfselftest = hyperLogLogCommand({
   name: 'pfselftest',
   arity: 1,
-  group: 'hyperloglog',
   since: '2.8.9',
   summary: 'Checks that HyperLogLog estimates are within the expected error.',
   complexity: 'O(1), a few milliseconds',
   flags: ['admin'],
   categories: ['admin', 'dangerous', 'hyperloglog'],
   keys: [],
-  scope: 'keys',
   run,
-};
+});

@@ -1,4 +1,5 @@
 /** Implements the JSON commands for arrays. A negative index counts from the end. */
+import { KEY } from '#engine/commands/define.ts';
 import { compareNodes } from '#storage/json/document/compare.ts';
 import { nodeOfText } from '#storage/json/document/document.ts';
 import { JSON_ERRORS, JsonError } from '#storage/json/errors.ts';
@@ -6,7 +7,7 @@ import type { JsonValue } from '#storage/json/text/compact.ts';
 import { TextOutput } from '#storage/json/text/output.ts';
 import { COMMA } from '#storage/json/text/scan.ts';
 import type { JsonCall } from './call.ts';
-import { jsonCommand, KEY, OPTIONAL_PATH, PATH, VALUE, VALUES } from './command.ts';
+import { jsonCommand, OPTIONAL_PATH, PATH, VALUE, VALUES } from './command.ts';
 import { readMatches, updateMatches } from './matches.ts';
 
 function absolute(index: number, size: number): number {

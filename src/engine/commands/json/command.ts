@@ -1,4 +1,5 @@
 /** Builds the specs of JSON commands, which differ in few fields. */
+import { defineCommand } from '#engine/commands/define.ts';
 import type {
   ArgumentDoc,
   CommandContext,
@@ -11,7 +12,6 @@ import { JSON_LEVEL } from '#storage/keyspace/record.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { JsonCall } from './call.ts';
 
-export const KEY: ArgumentDoc = { name: 'key', type: 'key', keySpecIndex: 0 };
 export const PATH: ArgumentDoc = { name: 'path', type: 'string' };
 export const OPTIONAL_PATH: ArgumentDoc = { ...PATH, flags: ['optional'] };
 export const VALUE: ArgumentDoc = { name: 'json', type: 'string' };
@@ -42,7 +42,7 @@ export function jsonCommand(command: JsonCommand): CommandSpec {
   const reads = access === 'reads';
   // A filter in the path of a write reveals data, so a write also needs permission to read.
   const flags: KeySpec['flags'] = reads ? ['RO', 'access'] : ['RW', 'access', 'update'];
-  return {
+  return defineCommand({
     name,
     arity,
     group: 'json',
@@ -56,7 +56,7 @@ export function jsonCommand(command: JsonCommand): CommandSpec {
     ...(reads ? {} : { formatLevel: JSON_LEVEL }),
     arguments: command.arguments,
     run: (context) => runCommand(command, context),
-  };
+  });
 }
 
 function runCommand({ run, maxArity = Infinity }: JsonCommand, context: CommandContext): void {

@@ -1,9 +1,9 @@
 /** Implements JSON.DEBUG, which measures documents. */
+import { defineCommand, KEY } from '#engine/commands/define.ts';
 import { helpOf } from '#engine/commands/help.ts';
-import type { CommandSpec } from '#engine/commands/spec.ts';
 import { isContainer, type JsonNode } from '#storage/json/document/document.ts';
 import type { JsonCall } from './call.ts';
-import { jsonCommand, KEY, OPTIONAL_PATH, SINCE } from './command.ts';
+import { jsonCommand, OPTIONAL_PATH, SINCE } from './command.ts';
 import { readMatches } from './matches.ts';
 
 const KEY_AT = 2;
@@ -81,7 +81,7 @@ const help = helpOf({
   ],
 });
 
-export const jsonDebug: CommandSpec = {
+export const jsonDebug = defineCommand({
   name: 'json.debug',
   arity: -2,
   group: 'json',
@@ -93,4 +93,4 @@ export const jsonDebug: CommandSpec = {
   keys: [],
   scope: 'none',
   subcommands: [memory, fields, depth, help],
-};
+});

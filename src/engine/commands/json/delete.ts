@@ -1,7 +1,7 @@
 /** Implements JSON.DEL, its alias JSON.FORGET, and JSON.CLEAR. */
+import { defineCommand, KEY } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
 import { replyDialect } from '#engine/commands/reply-dialect.ts';
-import type { CommandSpec } from '#engine/commands/spec.ts';
 import { bytesOf } from '#storage/json/buffers.ts';
 import { compareNodes } from '#storage/json/document/compare.ts';
 import { type JsonNode, nodeOfText } from '#storage/json/document/document.ts';
@@ -9,7 +9,7 @@ import { Edit } from '#storage/json/document/edit.ts';
 import { selectDistinct, withoutDescendants } from '#storage/json/path/select.ts';
 import type { Kind } from '#storage/json/text/scan.ts';
 import type { JsonCall } from './call.ts';
-import { jsonCommand, KEY, OPTIONAL_PATH } from './command.ts';
+import { jsonCommand, OPTIONAL_PATH } from './command.ts';
 
 const EMPTY: Readonly<Record<Kind, string>> = {
   object: '{}',
@@ -63,7 +63,7 @@ export const jsonDel = jsonCommand({
   run: remove,
 });
 
-export const jsonForget: CommandSpec = { ...jsonDel, name: 'json.forget' };
+export const jsonForget = defineCommand({ ...jsonDel, name: 'json.forget' });
 
 export const jsonClear = jsonCommand({
   name: 'json.clear',

@@ -1,4 +1,5 @@
 /** Implements JSON.GET and JSON.MGET, which return parts of documents as JSON text. */
+import { KEY, optionalToken } from '#engine/commands/define.ts';
 import type { JsonDocument } from '#storage/json/document/document.ts';
 import { JSON_ERRORS, JsonError } from '#storage/json/errors.ts';
 import { checkPathLength } from '#storage/json/path/parser.ts';
@@ -10,7 +11,7 @@ import { CLOSE_OBJECT, COLON, COMMA, OPEN_OBJECT } from '#storage/json/text/scan
 import { quote } from '#storage/json/text/strings.ts';
 import { JSON_TYPE_NAME } from '#storage/keyspace/record.ts';
 import type { JsonCall } from './call.ts';
-import { jsonCommand, KEY, PATH } from './command.ts';
+import { jsonCommand, PATH } from './command.ts';
 import { writeMatches } from './matches.ts';
 
 const LAYOUT_OPTIONS = [
@@ -108,7 +109,7 @@ export const jsonGet = jsonCommand({
     ...LAYOUT_OPTIONS.map(
       (option) => ({ ...option, type: 'string', flags: ['optional'] }) as const,
     ),
-    { name: 'noescape', type: 'pure-token', token: 'NOESCAPE', flags: ['optional'] },
+    optionalToken('NOESCAPE'),
     { ...PATH, flags: ['optional', 'multiple'] },
   ],
   run: get,

@@ -1,5 +1,6 @@
 /** Implements the JSON commands for numbers, strings and booleans. */
 import { latin1 } from '#base/bytes.ts';
+import { KEY } from '#engine/commands/define.ts';
 import { replyDialect } from '#engine/commands/reply-dialect.ts';
 import { bytesOf } from '#storage/json/buffers.ts';
 import type { JsonNode } from '#storage/json/document/document.ts';
@@ -12,7 +13,7 @@ import { unquote } from '#storage/json/text/strings.ts';
 import type { KeyEvent } from '#storage/keyspace/key-events.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { JsonCall } from './call.ts';
-import { jsonCommand, KEY, OPTIONAL_PATH, PATH, VALUE } from './command.ts';
+import { jsonCommand, OPTIONAL_PATH, PATH, VALUE } from './command.ts';
 import { readMatches, requireKind, updateMatches } from './matches.ts';
 
 function readLastValue(call: JsonCall, kind: 'number' | 'string'): Uint8Array {

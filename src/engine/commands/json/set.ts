@@ -1,4 +1,5 @@
 /** Implements JSON.SET, JSON.MSET and JSON.MERGE, the commands that can create documents and members. */
+import { KEY, pureToken } from '#engine/commands/define.ts';
 import { concat } from '#storage/json/buffers.ts';
 import {
   JsonDocument,
@@ -25,7 +26,7 @@ import type { KeyEvent } from '#storage/keyspace/key-events.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { Change, JsonCall } from './call.ts';
 import { checkVectors } from './check-vectors.ts';
-import { jsonCommand, KEY, PATH, VALUE } from './command.ts';
+import { jsonCommand, PATH, VALUE } from './command.ts';
 
 type Condition = 'NX' | 'XX' | null;
 
@@ -216,10 +217,7 @@ export const jsonSet = jsonCommand({
       name: 'condition',
       type: 'oneof',
       flags: ['optional'],
-      arguments: [
-        { name: 'nx', type: 'pure-token', token: 'NX' },
-        { name: 'xx', type: 'pure-token', token: 'XX' },
-      ],
+      arguments: [pureToken('NX'), pureToken('XX')],
     },
   ],
   run: set,

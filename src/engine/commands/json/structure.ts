@@ -1,5 +1,6 @@
 /** Implements the commands that describe values: JSON.TYPE, JSON.OBJLEN, JSON.OBJKEYS and JSON.RESP. */
 import { latin1 } from '#base/bytes.ts';
+import { KEY } from '#engine/commands/define.ts';
 import { replyDialect } from '#engine/commands/reply-dialect.ts';
 import { isContainer, type JsonNode, nameOf } from '#storage/json/document/document.ts';
 import { VISIT_COST } from '#storage/json/limits.ts';
@@ -8,7 +9,7 @@ import { parseNumber } from '#storage/json/text/numbers.ts';
 import { unquote } from '#storage/json/text/strings.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { JsonCall } from './call.ts';
-import { jsonCommand, KEY, OPTIONAL_PATH } from './command.ts';
+import { jsonCommand, OPTIONAL_PATH } from './command.ts';
 import { readMatches, requireKind } from './matches.ts';
 import { writeNumber } from './scalars.ts';
 

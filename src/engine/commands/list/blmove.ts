@@ -1,5 +1,6 @@
 /** Implements BLMOVE, the blocking variant of LMOVE. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { listCommand, oneKey, pureToken } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { blockingMove } from './blocking-move.ts';
 import { readEnd } from './find-list.ts';
@@ -11,45 +12,29 @@ function run(context: CommandContext): void {
   else blockingMove(context, from === 'head', to === 'head', 5);
 }
 
-export const blmove: CommandSpec = {
+export const blmove = listCommand({
   name: 'blmove',
   arity: 6,
-  group: 'list',
   since: '6.2.0',
   summary:
     'Moves an element from either end of a list to either end of another, blocking while the source is empty.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'blocking'],
-  categories: ['list', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'delete'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-    { flags: ['RW', 'insert'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } },
-  ],
-  scope: 'keys',
+  keys: [oneKey(1, ['RW', 'access', 'delete']), oneKey(2, ['RW', 'insert'])],
   arguments: [
     { name: 'source', type: 'key', keySpecIndex: 0 },
     { name: 'destination', type: 'key', keySpecIndex: 1 },
     {
       name: 'wherefrom',
       type: 'oneof',
-      arguments: [
-        { name: 'left', type: 'pure-token', token: 'LEFT' },
-        { name: 'right', type: 'pure-token', token: 'RIGHT' },
-      ],
+      arguments: [pureToken('LEFT'), pureToken('RIGHT')],
     },
     {
       name: 'whereto',
       type: 'oneof',
-      arguments: [
-        { name: 'left', type: 'pure-token', token: 'LEFT' },
-        { name: 'right', type: 'pure-token', token: 'RIGHT' },
-      ],
+      arguments: [pureToken('LEFT'), pureToken('RIGHT')],
     },
     { name: 'timeout', type: 'double' },
   ],
   run,
-};
+});

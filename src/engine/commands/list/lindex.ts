@@ -1,5 +1,6 @@
 /** Implements LINDEX, which returns the list element at an index. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, listCommand, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findList } from './find-list.ts';
 
@@ -26,20 +27,14 @@ function run(context: CommandContext): void {
   reply.bulkRange(lists.element);
 }
 
-export const lindex: CommandSpec = {
+export const lindex = listCommand({
   name: 'lindex',
   arity: 3,
-  group: 'list',
   since: '1.0.0',
   summary: 'Returns the list element at an index.',
   complexity: 'O(N), N = elements from the nearer end',
   flags: ['readonly'],
-  categories: ['list', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'index', type: 'integer' },
-  ],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY, { name: 'index', type: 'integer' }],
   run,
-};
+});

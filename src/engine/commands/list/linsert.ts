@@ -1,7 +1,8 @@
 /** Implements LINSERT, which inserts an element before or after the first list element that equals a pivot. */
 import { equalBytes } from '#base/bytes.ts';
+import { KEY, listCommand, oneKey, pureToken } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findList } from './find-list.ts';
 
@@ -54,29 +55,23 @@ function positionOf({ args, keyspace }: CommandContext, i: number): number {
   return -1;
 }
 
-export const linsert: CommandSpec = {
+export const linsert = listCommand({
   name: 'linsert',
   arity: 5,
-  group: 'list',
   since: '2.2.0',
   summary: 'Inserts an element before or after the first list element that equals a pivot.',
   complexity: 'O(N), N = elements before the pivot',
   flags: ['write', 'denyoom'],
-  categories: ['list', 'write'],
-  keys: [{ flags: ['RW', 'insert'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RW', 'insert'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     {
       name: 'where',
       type: 'oneof',
-      arguments: [
-        { name: 'before', type: 'pure-token', token: 'BEFORE' },
-        { name: 'after', type: 'pure-token', token: 'AFTER' },
-      ],
+      arguments: [pureToken('BEFORE'), pureToken('AFTER')],
     },
     { name: 'pivot', type: 'string' },
     { name: 'element', type: 'string' },
   ],
   run,
-};
+});

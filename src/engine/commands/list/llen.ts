@@ -1,5 +1,6 @@
 /** Implements LLEN, which counts the elements of a list. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, listCommand, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findList } from './find-list.ts';
 
 function run(context: CommandContext): void {
@@ -8,17 +9,14 @@ function run(context: CommandContext): void {
   else if (found === 'none') context.reply.integer(0);
 }
 
-export const llen: CommandSpec = {
+export const llen = listCommand({
   name: 'llen',
   arity: 2,
-  group: 'list',
   since: '1.0.0',
   summary: 'Counts the elements of a list.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
-  categories: ['list', 'read'],
-  keys: [{ flags: ['RO'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(1, ['RO'])],
+  arguments: [KEY],
   run,
-};
+});

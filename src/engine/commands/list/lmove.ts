@@ -1,5 +1,6 @@
 /** Implements LMOVE, which moves an element from either end of a list to either end of another. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { listCommand, oneKey, pureToken } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { readEnd } from './find-list.ts';
 import { moveElement } from './move-element.ts';
@@ -11,43 +12,27 @@ function run(context: CommandContext): void {
   else if (!moveElement(context, from === 'head', to === 'head')) context.reply.null();
 }
 
-export const lmove: CommandSpec = {
+export const lmove = listCommand({
   name: 'lmove',
   arity: 5,
-  group: 'list',
   since: '6.2.0',
   summary: 'Moves an element from either end of a list to either end of another.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom'],
-  categories: ['list', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'delete'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-    { flags: ['RW', 'insert'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } },
-  ],
-  scope: 'keys',
+  keys: [oneKey(1, ['RW', 'access', 'delete']), oneKey(2, ['RW', 'insert'])],
   arguments: [
     { name: 'source', type: 'key', keySpecIndex: 0 },
     { name: 'destination', type: 'key', keySpecIndex: 1 },
     {
       name: 'wherefrom',
       type: 'oneof',
-      arguments: [
-        { name: 'left', type: 'pure-token', token: 'LEFT' },
-        { name: 'right', type: 'pure-token', token: 'RIGHT' },
-      ],
+      arguments: [pureToken('LEFT'), pureToken('RIGHT')],
     },
     {
       name: 'whereto',
       type: 'oneof',
-      arguments: [
-        { name: 'left', type: 'pure-token', token: 'LEFT' },
-        { name: 'right', type: 'pure-token', token: 'RIGHT' },
-      ],
+      arguments: [pureToken('LEFT'), pureToken('RIGHT')],
     },
   ],
   run,
-};
+});

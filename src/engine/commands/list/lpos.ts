@@ -1,6 +1,7 @@
 /** Implements LPOS, which returns the indexes of matching list elements. */
 import { equalBytes } from '#base/bytes.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, listCommand, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findList } from './find-list.ts';
@@ -91,23 +92,20 @@ function replyPositions({ args, keyspace, reply }: CommandContext, options: Opti
   else if (matches === 0) reply.null();
 }
 
-export const lpos: CommandSpec = {
+export const lpos = listCommand({
   name: 'lpos',
   arity: -3,
-  group: 'list',
   since: '6.0.6',
   summary: 'Returns the indexes of the list elements that equal a value.',
   complexity: 'O(N), N = elements compared; RANK, COUNT and MAXLEN can reduce N',
   flags: ['readonly'],
-  categories: ['list', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'element', type: 'string' },
     { name: 'rank', type: 'integer', token: 'RANK', flags: ['optional'] },
     { name: 'num-matches', type: 'integer', token: 'COUNT', flags: ['optional'] },
     { name: 'len', type: 'integer', token: 'MAXLEN', flags: ['optional'] },
   ],
   run,
-};
+});

@@ -1,25 +1,20 @@
 /** Implements LPUSHX, which adds elements at the head of an existing list. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, listCommand, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { pushElements } from './push-elements.ts';
 
 function run(context: CommandContext): void {
   pushElements(context, true, true);
 }
 
-export const lpushx: CommandSpec = {
+export const lpushx = listCommand({
   name: 'lpushx',
   arity: -3,
-  group: 'list',
   since: '2.2.0',
   summary: 'Adds elements at the head of a list if the list exists.',
   complexity: 'O(N), N = elements given',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['list', 'write'],
-  keys: [{ flags: ['RW', 'insert'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'element', type: 'string', flags: ['multiple'] },
-  ],
+  keys: [oneKey(1, ['RW', 'insert'])],
+  arguments: [KEY, { name: 'element', type: 'string', flags: ['multiple'] }],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements LRANGE, which returns the list elements between two indexes. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, listCommand, oneKey } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findList, rangeStart, rangeStop, replyElements } from './find-list.ts';
 
@@ -24,21 +25,14 @@ function run(context: CommandContext): void {
   replyElements(context, from, count, false);
 }
 
-export const lrange: CommandSpec = {
+export const lrange = listCommand({
   name: 'lrange',
   arity: 4,
-  group: 'list',
   since: '1.0.0',
   summary: 'Returns the list elements between two indexes.',
   complexity: 'O(S+N), S = distance of the start from the nearer end, N = elements returned',
   flags: ['readonly'],
-  categories: ['list', 'read'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'start', type: 'integer' },
-    { name: 'stop', type: 'integer' },
-  ],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY, { name: 'start', type: 'integer' }, { name: 'stop', type: 'integer' }],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements LREM, which removes the list elements that equal a value. */
+import { KEY, listCommand, oneKey } from '#engine/commands/define.ts';
 import { raiseShrunk } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findList } from './find-list.ts';
 
@@ -36,21 +37,14 @@ function run(context: CommandContext): void {
   reply.integer(removed);
 }
 
-export const lrem: CommandSpec = {
+export const lrem = listCommand({
   name: 'lrem',
   arity: 4,
-  group: 'list',
   since: '1.0.0',
   summary: 'Removes list elements that equal a value.',
   complexity: 'O(N), N = elements of the list',
   flags: ['write'],
-  categories: ['list', 'write'],
-  keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'count', type: 'integer' },
-    { name: 'element', type: 'string' },
-  ],
+  keys: [oneKey(1, ['RW', 'delete'])],
+  arguments: [KEY, { name: 'count', type: 'integer' }, { name: 'element', type: 'string' }],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements LSET, which replaces the list element at an index. */
+import { KEY, listCommand, oneKey } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findList } from './find-list.ts';
 
@@ -29,21 +30,14 @@ function run(context: CommandContext): void {
   reply.ok();
 }
 
-export const lset: CommandSpec = {
+export const lset = listCommand({
   name: 'lset',
   arity: 4,
-  group: 'list',
   since: '1.0.0',
   summary: 'Replaces the list element at an index.',
   complexity: 'O(N), N = elements from the nearer end',
   flags: ['write', 'denyoom'],
-  categories: ['list', 'write'],
-  keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'index', type: 'integer' },
-    { name: 'element', type: 'string' },
-  ],
+  keys: [oneKey(1, ['RW', 'update'])],
+  arguments: [KEY, { name: 'index', type: 'integer' }, { name: 'element', type: 'string' }],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements LTRIM, which removes the list elements outside an index range. */
+import { KEY, listCommand, oneKey } from '#engine/commands/define.ts';
 import { raiseShrunk } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findList, rangeStart, rangeStop } from './find-list.ts';
 
@@ -38,21 +39,14 @@ function trim({ args, keyspace }: CommandContext, start: number, stop: number): 
   if (first > 0) lists.removeRange(bytes, keyStart, keyEnd, 0, first);
 }
 
-export const ltrim: CommandSpec = {
+export const ltrim = listCommand({
   name: 'ltrim',
   arity: 4,
-  group: 'list',
   since: '1.0.0',
   summary: 'Removes the list elements outside an index range.',
   complexity: 'O(N), N = elements removed',
   flags: ['write'],
-  categories: ['list', 'write'],
-  keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'start', type: 'integer' },
-    { name: 'stop', type: 'integer' },
-  ],
+  keys: [oneKey(1, ['RW', 'delete'])],
+  arguments: [KEY, { name: 'start', type: 'integer' }, { name: 'stop', type: 'integer' }],
   run,
-};
+});

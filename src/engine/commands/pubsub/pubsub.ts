@@ -1,8 +1,9 @@
 /** Implements PUBSUB, which reports the subscriptions of this member's connections. */
 import { latin1 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
+import { pubsubCommand } from '#engine/commands/define.ts';
 import { helpOf } from '#engine/commands/help.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import type { SubscriptionKind } from '#engine/pubsub/subscriptions.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
@@ -34,80 +35,60 @@ function countSubscribers(kind: SubscriptionKind, { args, node, reply }: Command
   }
 }
 
-const channels: CommandSpec = {
+const channels = pubsubCommand({
   name: 'channels',
   arity: -2,
-  group: 'pubsub',
   since: '2.8.0',
   summary: 'Lists the channels that have subscribers on this member.',
   complexity: 'O(N), N = channels in use',
   flags: ['pubsub', 'loading', 'stale'],
-  categories: ['pubsub'],
-  keys: [],
-  scope: 'none',
   arguments: [{ name: 'pattern', type: 'pattern', flags: ['optional'] }],
   run: (context) => listChannels('channel', context),
-};
+});
 
-const numpat: CommandSpec = {
+const numpat = pubsubCommand({
   name: 'numpat',
   arity: 2,
-  group: 'pubsub',
   since: '2.8.0',
   summary: 'Counts the distinct patterns that have subscribers on this member.',
   complexity: 'O(1)',
   flags: ['pubsub', 'loading', 'stale'],
-  categories: ['pubsub'],
-  keys: [],
-  scope: 'none',
   run: ({ node, reply }) => reply.integer(node.publisher.subscriptions.count('pattern')),
-};
+});
 
-const numsub: CommandSpec = {
+const numsub = pubsubCommand({
   name: 'numsub',
   arity: -2,
-  group: 'pubsub',
   since: '2.8.0',
   summary:
     'Counts the subscribers of each given channel on this member, excluding pattern subscriptions.',
   complexity: 'O(N), N = channels given',
   flags: ['pubsub', 'loading', 'stale'],
-  categories: ['pubsub'],
-  keys: [],
-  scope: 'none',
   arguments: [{ name: 'channel', type: 'string', flags: ['optional', 'multiple'] }],
   run: (context) => countSubscribers('channel', context),
-};
+});
 
-const shardchannels: CommandSpec = {
+const shardchannels = pubsubCommand({
   name: 'shardchannels',
   arity: -2,
-  group: 'pubsub',
   since: '7.0.0',
   summary: 'Lists the shard channels that have subscribers on this member.',
   complexity: 'O(N), N = shard channels in use',
   flags: ['pubsub', 'loading', 'stale'],
-  categories: ['pubsub'],
-  keys: [],
-  scope: 'none',
   arguments: [{ name: 'pattern', type: 'pattern', flags: ['optional'] }],
   run: (context) => listChannels('shard-channel', context),
-};
+});
 
-const shardnumsub: CommandSpec = {
+const shardnumsub = pubsubCommand({
   name: 'shardnumsub',
   arity: -2,
-  group: 'pubsub',
   since: '7.0.0',
   summary: 'Counts the subscribers of each given shard channel on this member.',
   complexity: 'O(N), N = shard channels given',
   flags: ['pubsub', 'loading', 'stale'],
-  categories: ['pubsub'],
-  keys: [],
-  scope: 'none',
   arguments: [{ name: 'shardchannel', type: 'string', flags: ['optional', 'multiple'] }],
   run: (context) => countSubscribers('shard-channel', context),
-};
+});
 
 const help = helpOf({
   container: 'pubsub',
@@ -128,16 +109,13 @@ const help = helpOf({
   ],
 });
 
-export const pubsub: CommandSpec = {
+export const pubsub = pubsubCommand({
   name: 'pubsub',
   arity: -2,
-  group: 'pubsub',
   since: '2.8.0',
   summary: 'Groups the subcommands that report the subscriptions on this member.',
   complexity: 'varies by subcommand',
   flags: [],
   categories: [],
-  keys: [],
-  scope: 'none',
   subcommands: [channels, help, numpat, numsub, shardchannels, shardnumsub],
-};
+});

@@ -1,19 +1,16 @@
 /** Implements SSUBSCRIBE, which subscribes to shard channels. */
-import type { CommandSpec } from '#engine/commands/spec.ts';
+import { pubsubCommand, remainingKeys } from '#engine/commands/define.ts';
 import { subscribeTo } from './change-subscriptions.ts';
 
-export const ssubscribe: CommandSpec = {
+export const ssubscribe = pubsubCommand({
   name: 'ssubscribe',
   arity: -2,
-  group: 'pubsub',
   since: '7.0.0',
   summary: 'Subscribes the connection to shard channels whose slot this shard owns.',
   complexity: 'O(N), N = shard channels',
   flags: ['pubsub', 'noscript', 'loading', 'stale'],
-  categories: ['pubsub'],
-  keys: [{ flags: ['not_key'], begin: { index: 1 }, find: { last: -1, step: 1, limit: 0 } }],
+  keys: [remainingKeys(1, ['not_key'])],
   channels: { first: 1, toEnd: true, arePatterns: false },
-  scope: 'none',
   arguments: [{ name: 'shardchannel', type: 'string', flags: ['multiple'] }],
   run: (context) => subscribeTo('shard-channel', context),
-};
+});

@@ -1,4 +1,5 @@
 /** The command spec and argument parsing shared by EVAL, FCALL and their variants: `name-or-text numkeys key… arg…`. */
+import { defineCommand } from '#engine/commands/define.ts';
 import type { CommandContext, CommandFlag, CommandSpec } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
@@ -27,7 +28,7 @@ interface Call extends Pick<CommandSpec, 'name' | 'since' | 'summary' | 'complex
 
 export function callSpec({ called, readOnly, notes, ...own }: Call): CommandSpec {
   const flag: CommandFlag = readOnly ? 'readonly' : 'may_replicate';
-  return {
+  return defineCommand({
     ...own,
     arity: -3,
     group: 'scripting',
@@ -48,5 +49,5 @@ export function callSpec({ called, readOnly, notes, ...own }: Call): CommandSpec
       { name: 'key', type: 'key', keySpecIndex: 0, flags: ['optional', 'multiple'] },
       { name: 'arg', type: 'string', flags: ['optional', 'multiple'] },
     ],
-  };
+  });
 }

@@ -1,7 +1,8 @@
 /** Implements FUNCTION LIST, which lists the libraries and their functions. */
 import { fromLatin1 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { optionalToken, scriptingCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { SCRIPT_FLAGS } from '#engine/lua/engine.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
@@ -76,21 +77,18 @@ function writeLibrary(
   reply.bulk(library.source);
 }
 
-export const functionList: CommandSpec = {
+export const functionList = scriptingCommand({
   name: 'list',
   arity: -2,
-  group: 'scripting',
   since: '7.0.0',
   summary: 'Lists the loaded libraries and their functions.',
   complexity: 'O(N), N = functions',
   flags: ['noscript'],
-  categories: ['scripting'],
-  keys: [],
   scope: 'keys',
   arguments: [
     { name: 'library-name-pattern', type: 'string', token: 'LIBRARYNAME', flags: ['optional'] },
-    { name: 'withcode', type: 'pure-token', token: 'WITHCODE', flags: ['optional'] },
+    optionalToken('WITHCODE'),
   ],
   tips: ['nondeterministic_output_order'],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements FUNCTION LOAD, which adds a function library or replaces an existing one. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { optionalToken, scriptingCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run({ args, node, reply }: CommandContext): void {
@@ -14,22 +15,17 @@ function run({ args, node, reply }: CommandContext): void {
   else reply.bulkLatin1(added[0].library.name);
 }
 
-export const functionLoad: CommandSpec = {
+export const functionLoad = scriptingCommand({
   name: 'load',
   arity: -3,
-  group: 'scripting',
   since: '7.0.0',
   summary: 'Stores a function library in the shard.',
   complexity: 'O(1), plus the code that the library runs while it loads',
   formatLevel: 3,
   flags: ['write', 'denyoom', 'noscript'],
   categories: ['scripting', 'write'],
-  keys: [],
   scope: 'keys',
-  arguments: [
-    { name: 'replace', type: 'pure-token', token: 'REPLACE', flags: ['optional'] },
-    { name: 'function-code', type: 'string' },
-  ],
+  arguments: [optionalToken('REPLACE'), { name: 'function-code', type: 'string' }],
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements FUNCTION DUMP and FUNCTION RESTORE, which export and import all libraries in the Redis payload format. */
 import { ByteWriter } from '#base/bytes.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { pureToken, scriptingCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { DamagedError, TooLargeError } from '#storage/rdb/damage.ts';
 import { readFunctionPayload, writeFunctionPayload } from '#storage/rdb/function-payload.ts';
 import { isPayload } from '#storage/rdb/payload.ts';
@@ -57,31 +58,26 @@ function sourcesIn(bytes: Uint8Array, start: number, end: number): Uint8Array[] 
   }
 }
 
-export const functionDump: CommandSpec = {
+export const functionDump = scriptingCommand({
   name: 'dump',
   arity: 2,
-  group: 'scripting',
   since: '7.0.0',
   summary: 'Serializes all libraries into a payload for FUNCTION RESTORE in Holdfast or Redis.',
   complexity: 'O(N), N = bytes of the libraries',
   flags: ['noscript'],
-  categories: ['scripting'],
-  keys: [],
   scope: 'keys',
   run: runDump,
-};
+});
 
-export const functionRestore: CommandSpec = {
+export const functionRestore = scriptingCommand({
   name: 'restore',
   arity: -3,
-  group: 'scripting',
   since: '7.0.0',
   summary: 'Loads the libraries in a FUNCTION DUMP payload from Holdfast or Redis.',
   complexity: 'O(N), N = libraries',
   formatLevel: 3,
   flags: ['write', 'denyoom', 'noscript'],
   categories: ['scripting', 'write'],
-  keys: [],
   scope: 'keys',
   arguments: [
     { name: 'serialized-value', type: 'string' },
@@ -89,13 +85,9 @@ export const functionRestore: CommandSpec = {
       name: 'policy',
       type: 'oneof',
       flags: ['optional'],
-      arguments: [
-        { name: 'flush', type: 'pure-token', token: 'FLUSH' },
-        { name: 'append', type: 'pure-token', token: 'APPEND' },
-        { name: 'replace', type: 'pure-token', token: 'REPLACE' },
-      ],
+      arguments: [pureToken('FLUSH'), pureToken('APPEND'), pureToken('REPLACE')],
     },
   ],
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
   run: runRestore,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements FUNCTION STATS and FUNCTION KILL, which report on and stop the running function. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { scriptingCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import { answerKill } from './script.ts';
@@ -38,33 +39,26 @@ function writeRunning(reply: ReplyWriter, { functionName, command, forMs }: Runn
   reply.integer(Math.round(forMs));
 }
 
-export const functionStats: CommandSpec = {
+export const functionStats = scriptingCommand({
   name: 'stats',
   arity: 2,
-  group: 'scripting',
   since: '7.0.0',
   summary: 'Reports the running function and the number of libraries and functions.',
   complexity: 'O(1)',
   flags: ['noscript', 'allow_busy'],
-  categories: ['scripting'],
-  keys: [],
   // The command must be able to reply while a function's execution unit is open.
   scope: 'own-writes',
   tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
   run: runStats,
-};
+});
 
-export const functionKill: CommandSpec = {
+export const functionKill = scriptingCommand({
   name: 'kill',
   arity: 2,
-  group: 'scripting',
   since: '7.0.0',
   summary: 'Stops the running function and rolls back its writes.',
   complexity: 'O(1)',
   flags: ['noscript', 'allow_busy'],
-  categories: ['scripting'],
-  keys: [],
-  scope: 'none',
   tips: ['request_policy:all_shards', 'response_policy:one_succeeded'],
   run: ({ node, reply }) => answerKill(reply, node.functions.kill(), ERRORS.busyScript),
-};
+});

@@ -2,8 +2,9 @@
  * Implements the FUNCTION container command, FUNCTION DELETE and FUNCTION FLUSH. Function libraries are replicated and
  * persisted like keys, separately in each shard.
  */
+import { pureToken, scriptingCommand } from '#engine/commands/define.ts';
 import { helpOf } from '#engine/commands/help.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { functionList } from './function-list.ts';
 import { functionLoad } from './function-load.ts';
@@ -34,47 +35,40 @@ function runFlush({ args, keyspace, reply }: CommandContext): void {
   }
 }
 
-const deleteLibrary: CommandSpec = {
+const deleteLibrary = scriptingCommand({
   name: 'delete',
   arity: 3,
-  group: 'scripting',
   since: '7.0.0',
   summary: 'Deletes a library and all its functions.',
   complexity: 'O(1)',
   flags: ['write', 'noscript'],
   categories: ['scripting', 'write'],
-  keys: [],
   scope: 'keys',
   arguments: [{ name: 'library-name', type: 'string' }],
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
   run: runDelete,
-};
+});
 
-const flush: CommandSpec = {
+const flush = scriptingCommand({
   name: 'flush',
   arity: -2,
-  group: 'scripting',
   since: '7.0.0',
   summary: 'Deletes all function libraries of the shard.',
   complexity: 'O(N), N = libraries',
   flags: ['write', 'noscript'],
   categories: ['scripting', 'write'],
-  keys: [],
   scope: 'keys',
   arguments: [
     {
       name: 'flush-type',
       type: 'oneof',
       flags: ['optional'],
-      arguments: [
-        { name: 'async', type: 'pure-token', token: 'ASYNC' },
-        { name: 'sync', type: 'pure-token', token: 'SYNC' },
-      ],
+      arguments: [pureToken('ASYNC'), pureToken('SYNC')],
     },
   ],
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
   run: runFlush,
-};
+});
 
 const help = helpOf({
   container: 'function',
@@ -102,17 +96,14 @@ const help = helpOf({
   ],
 });
 
-export const functions: CommandSpec = {
+export const functions = scriptingCommand({
   name: 'function',
   arity: -2,
-  group: 'scripting',
   since: '7.0.0',
   summary: 'Groups the subcommands that manage function libraries.',
   complexity: 'varies by subcommand',
   flags: [],
   categories: [],
-  keys: [],
-  scope: 'none',
   subcommands: [
     functionLoad,
     deleteLibrary,
@@ -124,4 +115,4 @@ export const functions: CommandSpec = {
     functionKill,
     help,
   ],
-};
+});

@@ -2,8 +2,9 @@
  * Implements SCRIPT, which manages the scripts for EVALSHA. Each member has its own cache, and the primary also stores
  * loaded scripts in the shard (`#node/session/scripting/script-store.ts`).
  */
+import { pureToken, scriptingCommand } from '#engine/commands/define.ts';
 import { helpOf, withSubcommands } from '#engine/commands/help.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import { type KillOutcome, SHA1_LENGTH } from './scripts-port.ts';
@@ -47,50 +48,40 @@ export function answerKill(reply: ReplyWriter, outcome: KillOutcome, otherKind: 
   else reply.error(otherKind);
 }
 
-const load: CommandSpec = {
+const load = scriptingCommand({
   name: 'load',
   arity: 3,
-  group: 'scripting',
   since: '2.6.0',
   summary:
     'Loads a Lua script and returns its SHA-1 for EVALSHA. A primary also stores it in the shard.',
   complexity: 'O(N), N = bytes',
   flags: ['noscript', 'stale'],
-  categories: ['scripting'],
-  keys: [],
   scope: 'own-writes',
   arguments: [{ name: 'script', type: 'string' }],
   tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
   run: runLoad,
-};
+});
 
-const exists: CommandSpec = {
+const exists = scriptingCommand({
   name: 'exists',
   arity: -3,
-  group: 'scripting',
   since: '2.6.0',
   summary: 'Checks which of the given scripts are cached on this member or stored in its shard.',
   complexity: 'O(N), N = hashes',
   flags: ['noscript'],
-  categories: ['scripting'],
-  keys: [],
-  scope: 'none',
   arguments: [{ name: 'sha1', type: 'string', flags: ['multiple'] }],
   tips: ['request_policy:all_shards', 'response_policy:agg_logical_and'],
   run: runExists,
-};
+});
 
-const flush: CommandSpec = {
+const flush = scriptingCommand({
   name: 'flush',
   arity: -2,
-  group: 'scripting',
   since: '2.6.0',
   summary:
     'Empties the script cache of this member. A primary also deletes the stored scripts of the shard.',
   complexity: 'O(N), N = scripts',
   flags: ['noscript'],
-  categories: ['scripting'],
-  keys: [],
   scope: 'own-writes',
   arguments: [
     {
@@ -98,45 +89,34 @@ const flush: CommandSpec = {
       since: '6.2.0',
       type: 'oneof',
       flags: ['optional'],
-      arguments: [
-        { name: 'async', type: 'pure-token', token: 'ASYNC' },
-        { name: 'sync', type: 'pure-token', token: 'SYNC' },
-      ],
+      arguments: [pureToken('ASYNC'), pureToken('SYNC')],
     },
   ],
   tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
   run: runFlush,
-};
+});
 
-const kill: CommandSpec = {
+const kill = scriptingCommand({
   name: 'kill',
   arity: 2,
-  group: 'scripting',
   since: '2.6.0',
   summary: 'Stops the running script and rolls back its writes.',
   complexity: 'O(1)',
   flags: ['noscript', 'allow_busy'],
-  categories: ['scripting'],
-  keys: [],
-  scope: 'none',
   tips: ['request_policy:all_shards', 'response_policy:one_succeeded'],
   run: runKill,
-};
+});
 
-const show: CommandSpec = {
+const show = scriptingCommand({
   name: 'show',
   arity: 3,
-  group: 'scripting',
   since: '8.0.0',
   summary: 'Returns the text of a script that is cached on this member or stored in its shard.',
   complexity: 'O(N), N = bytes',
   flags: ['noscript', 'stale'],
-  categories: ['scripting'],
-  keys: [],
-  scope: 'none',
   arguments: [{ name: 'sha1', type: 'string' }],
   run: runShow,
-};
+});
 
 const help = helpOf({
   container: 'script',
@@ -155,19 +135,16 @@ const help = helpOf({
   ],
 });
 
-export const script: CommandSpec = {
+export const script = scriptingCommand({
   name: 'script',
   arity: -2,
-  group: 'scripting',
   since: '2.6.0',
   summary: 'Groups the subcommands that manage Lua scripts.',
   complexity: 'varies by subcommand',
   flags: [],
   categories: [],
-  keys: [],
-  scope: 'none',
   subcommands: [load, exists, flush, kill, help],
-};
+});
 
 /** SCRIPT in engine version 7.3. */
 export const laterScript = withSubcommands(

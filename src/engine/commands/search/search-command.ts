@@ -3,6 +3,7 @@
  * blocked meanwhile, unless the task completes at once.
  */
 import { invariant } from '#base/invariant.ts';
+import { defineCommand } from '#engine/commands/define.ts';
 import { KEY_READ } from '#protocol/acl/selector.ts';
 import { answerOrBlock } from '#engine/commands/blocked-command.ts';
 import { mayUsePrefixes } from '#engine/commands/permissions.ts';
@@ -48,7 +49,7 @@ export function searchCommand(command: SearchCommand): CommandSpec {
   const { name, arity, summary, complexity, flags = ['readonly'], operands } = command;
   const required = operands.map((operand) => ({ name: operand, type: 'string' }) as const);
   const options = { name: 'option', type: 'string', flags: ['optional', 'multiple'] } as const;
-  return {
+  return defineCommand({
     name,
     arity,
     group: 'search',
@@ -62,7 +63,7 @@ export function searchCommand(command: SearchCommand): CommandSpec {
     formatLevel: 6,
     arguments: arity < 0 ? [...required, options] : required,
     run: (context) => run(context, command),
-  };
+  });
 }
 
 export function requireAccess(call: SearchCall, schema: IndexSchema, access = KEY_READ): void {

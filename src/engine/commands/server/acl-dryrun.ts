@@ -1,6 +1,7 @@
 /** Implements ACL DRYRUN, which checks whether a user may run a command, without running it. */
+import { serverCommand } from '#engine/commands/define.ts';
 import { type DeniedAt, checkPermissions, describeDenial } from '#engine/commands/permissions.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findRedisCommand } from '#engine/commands/unsupported-commands.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
@@ -33,21 +34,18 @@ function run({ args, reply, node }: CommandContext): void {
   reply.bulkText(describeDenial(denial, user.name, entry, given, deniedAt.argument, true));
 }
 
-export const aclDryRun: CommandSpec = {
+export const aclDryRun = serverCommand({
   name: 'dryrun',
   arity: -4,
-  group: 'server',
   since: '7.0.0',
   summary: 'Checks whether a user may run a command, without running it.',
   complexity: 'O(1)',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
-  keys: [],
-  scope: 'none',
   arguments: [
     { name: 'username', type: 'string' },
     { name: 'command', type: 'string' },
     { name: 'arg', type: 'string', flags: ['optional', 'multiple'] },
   ],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements ACL GENPASS, which generates a cryptographically secure random password. */
 import { hex } from '#base/bytes.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { serverCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 const BITS_DEFAULT = 256;
@@ -22,17 +23,13 @@ function run({ args, node, reply }: CommandContext): void {
   }
 }
 
-export const aclGenPass: CommandSpec = {
+export const aclGenPass = serverCommand({
   name: 'genpass',
   arity: -2,
-  group: 'server',
   since: '6.0.0',
   summary: 'Returns a random password of the given number of bits as hexadecimal digits.',
   complexity: 'O(1)',
   flags: ['noscript', 'loading', 'stale'],
-  categories: [],
-  keys: [],
-  scope: 'none',
   arguments: [{ name: 'bits', type: 'integer', flags: ['optional'] }],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements ACL GETUSER, which returns a user's flags and permissions. */
+import { serverCommand } from '#engine/commands/define.ts';
 import type { Selector } from '#protocol/acl/selector.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 
 function writeRules(reply: ReplyWriter, selector: Selector): void {
@@ -34,17 +35,14 @@ function run({ args, reply, node }: CommandContext): void {
   }
 }
 
-export const aclGetUser: CommandSpec = {
+export const aclGetUser = serverCommand({
   name: 'getuser',
   arity: 3,
-  group: 'server',
   since: '6.0.0',
   summary: "Returns a user's flags and rules, but never its password hashes.",
   complexity: "O(N), N = that user's passwords and rules",
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
-  keys: [],
-  scope: 'none',
   arguments: [{ name: 'username', type: 'string' }],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements ACL LOG, which lists the logins and commands that this member recently denied. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { serverCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 const COUNT_DEFAULT = 10;
@@ -50,17 +51,14 @@ function run({ args, reply, node }: CommandContext): void {
   }
 }
 
-export const aclLog: CommandSpec = {
+export const aclLog = serverCommand({
   name: 'log',
   arity: -2,
-  group: 'server',
   since: '6.0.0',
   summary: 'Lists the recently denied logins and commands, newest first, or clears the list.',
   complexity: 'O(N), N = entries returned',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
-  keys: [],
-  scope: 'none',
   arguments: [
     {
       name: 'operation',
@@ -73,4 +71,4 @@ export const aclLog: CommandSpec = {
     },
   ],
   run,
-};
+});

@@ -2,9 +2,10 @@
  * Implements the ACL container command and its simple subcommands. The operator manages users and delivers them with
  * the settings in the log, so ACL is read-only: SETUSER, DELUSER, LOAD and SAVE do not exist.
  */
+import { serverCommand } from '#engine/commands/define.ts';
 import { ACL_CATEGORIES, isCategory } from '#protocol/acl/categories.ts';
 import { helpOf } from '#engine/commands/help.ts';
-import type { AclCategory, CommandFlag, CommandSpec } from '#engine/commands/spec.ts';
+import type { AclCategory, CommandFlag } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { aclDryRun } from './acl-dryrun.ts';
 import { aclGenPass } from './acl-genpass.ts';
@@ -14,22 +15,18 @@ import { aclLog } from './acl-log.ts';
 const OPEN: readonly CommandFlag[] = ['noscript', 'loading', 'stale'];
 const ADMIN: readonly CommandFlag[] = ['admin', 'noscript', 'loading', 'stale'];
 const DANGEROUS: readonly AclCategory[] = ['admin', 'dangerous'];
-const SHARED = { group: 'server', keys: [], scope: 'none' } as const;
 
-const whoAmI: CommandSpec = {
-  ...SHARED,
+const whoAmI = serverCommand({
   name: 'whoami',
   arity: 2,
   since: '6.0.0',
   summary: 'Returns the name of the user that this connection is logged in as.',
   complexity: 'O(1)',
   flags: OPEN,
-  categories: [],
   run: ({ reply, session }) => reply.bulkText(session.user.name),
-};
+});
 
-const users: CommandSpec = {
-  ...SHARED,
+const users = serverCommand({
   name: 'users',
   arity: 2,
   since: '6.0.0',
@@ -42,10 +39,9 @@ const users: CommandSpec = {
     reply.array(all.length);
     for (const user of all) reply.bulkText(user.name);
   },
-};
+});
 
-const list: CommandSpec = {
-  ...SHARED,
+const list = serverCommand({
   name: 'list',
   arity: 2,
   since: '6.0.0',
@@ -58,17 +54,15 @@ const list: CommandSpec = {
     reply.array(all.length);
     for (const user of all) reply.bulkText(user.describe());
   },
-};
+});
 
-const cat: CommandSpec = {
-  ...SHARED,
+const cat = serverCommand({
   name: 'cat',
   arity: -2,
   since: '6.0.0',
   summary: 'Lists the command categories, or the commands in one category.',
   complexity: 'O(1), because the number of commands is fixed',
   flags: OPEN,
-  categories: [],
   arguments: [{ name: 'category', type: 'string', flags: ['optional'] }],
   run: ({ args, reply, node }) => {
     if (args.count > 3) {
@@ -89,7 +83,7 @@ const cat: CommandSpec = {
     reply.array(commands.length);
     for (const command of commands) reply.bulkText(command.name);
   },
-};
+});
 
 const help = helpOf({
   container: 'acl',
@@ -116,14 +110,12 @@ const help = helpOf({
   ],
 });
 
-export const acl: CommandSpec = {
-  ...SHARED,
+export const acl = serverCommand({
   name: 'acl',
   arity: -2,
   since: '6.0.0',
   summary: 'Groups the read-only subcommands that inspect users and their permissions.',
   complexity: 'varies by subcommand',
   flags: [],
-  categories: [],
   subcommands: [whoAmI, users, list, aclGenPass, aclGetUser, cat, aclDryRun, aclLog, help],
-};
+});

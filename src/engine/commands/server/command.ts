@@ -1,12 +1,13 @@
 /** Implements COMMAND and its subcommands, which describe the commands that the server supports. */
 import { utf8 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
+import { serverCommand } from '#engine/commands/define.ts';
 import { isCategory } from '#protocol/acl/categories.ts';
 import { type CommandEntry, keyFlags } from '#engine/commands/command-index.ts';
 import { helpOf } from '#engine/commands/help.ts';
 import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
 import { mayHoldKeys } from '#engine/commands/memory-limits.ts';
-import type { CommandContext, CommandFlag, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext, CommandFlag } from '#engine/commands/spec.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { entryOf, tail } from './command-argument.ts';
@@ -16,17 +17,14 @@ import { MODULES } from './module.ts';
 
 const FLAGS: readonly CommandFlag[] = ['loading', 'stale'];
 const SHARED = {
-  group: 'server',
   complexity: 'O(N), N = commands',
   flags: FLAGS,
   categories: ['connection'],
-  keys: [],
-  scope: 'none',
 } as const;
 
 const positions = new KeyPositions();
 
-const count: CommandSpec = {
+const count = serverCommand({
   ...SHARED,
   name: 'count',
   arity: 2,
@@ -34,7 +32,7 @@ const count: CommandSpec = {
   summary: 'Counts the supported commands.',
   complexity: 'O(1)',
   run: ({ reply, node }) => reply.integer(node.commands.commands.length),
-};
+});
 
 /** Runs COMMAND and COMMAND INFO for the named commands, or for all. */
 function info({ args, reply, node }: CommandContext): void {
@@ -51,7 +49,7 @@ function info({ args, reply, node }: CommandContext): void {
   }
 }
 
-const commandInfo: CommandSpec = {
+const commandInfo = serverCommand({
   ...SHARED,
   name: 'info',
   arity: -2,
@@ -61,9 +59,9 @@ const commandInfo: CommandSpec = {
   tips: ['nondeterministic_output_order'],
   arguments: [{ name: 'command-name', type: 'string', flags: ['optional', 'multiple'] }],
   run: info,
-};
+});
 
-const docs: CommandSpec = {
+const docs = serverCommand({
   ...SHARED,
   name: 'docs',
   arity: -2,
@@ -85,7 +83,7 @@ const docs: CommandSpec = {
     reply.map(entries.length);
     for (const entry of entries) writeCommandDocs(reply, entry);
   },
-};
+});
 
 /** Every command and subcommand, containers included. */
 function everyEntry(entries: readonly CommandEntry[], out: CommandEntry[]): CommandEntry[] {
@@ -128,7 +126,7 @@ function list({ args, reply, node }: CommandContext): void {
   for (const { fullName } of entries) reply.bulkText(fullName);
 }
 
-const commandList: CommandSpec = {
+const commandList = serverCommand({
   ...SHARED,
   name: 'list',
   arity: -2,
@@ -149,7 +147,7 @@ const commandList: CommandSpec = {
     },
   ],
   run: list,
-};
+});
 
 function getKeys(context: CommandContext, withFlags: boolean): void {
   const { args, reply, node } = context;
@@ -190,7 +188,7 @@ function getKeys(context: CommandContext, withFlags: boolean): void {
   }
 }
 
-const commandGetKeys: CommandSpec = {
+const commandGetKeys = serverCommand({
   ...SHARED,
   name: 'getkeys',
   arity: -3,
@@ -202,9 +200,9 @@ const commandGetKeys: CommandSpec = {
     { name: 'arg', type: 'string', flags: ['optional', 'multiple'] },
   ],
   run: (context) => getKeys(context, false),
-};
+});
 
-const commandGetKeysAndFlags: CommandSpec = {
+const commandGetKeysAndFlags = serverCommand({
   ...SHARED,
   name: 'getkeysandflags',
   arity: -3,
@@ -217,7 +215,7 @@ const commandGetKeysAndFlags: CommandSpec = {
     { name: 'arg', type: 'string', flags: ['optional', 'multiple'] },
   ],
   run: (context) => getKeys(context, true),
-};
+});
 
 const help = helpOf({
   container: 'command',
@@ -242,7 +240,7 @@ const help = helpOf({
   ],
 });
 
-export const command: CommandSpec = {
+export const command = serverCommand({
   ...SHARED,
   name: 'command',
   arity: -1,
@@ -259,4 +257,4 @@ export const command: CommandSpec = {
     help,
   ],
   run: info,
-};
+});

@@ -5,9 +5,10 @@
  */
 import { utf8 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
+import { serverCommand } from '#engine/commands/define.ts';
 import { helpOf } from '#engine/commands/help.ts';
 import type { NodePort } from '#engine/commands/node-port.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { parseEventClasses } from '#storage/keyspace/key-events.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { type EffectiveSetting, effectiveSettings } from './effective-settings.ts';
@@ -128,64 +129,52 @@ function runResetStatistics({ node, reply }: CommandContext): void {
   reply.ok();
 }
 
-const get: CommandSpec = {
+const get = serverCommand({
   name: 'get',
   arity: -3,
-  group: 'server',
   since: '2.0.0',
   summary: 'Returns the settings whose names match a pattern.',
   complexity: 'O(N), N = patterns',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
-  keys: [],
-  scope: 'none',
   arguments: [{ name: 'parameter', type: 'string', flags: ['multiple'] }],
   run: runGet,
-};
+});
 
-const resetStatistics: CommandSpec = {
+const resetStatistics = serverCommand({
   name: 'resetstat',
   arity: 2,
-  group: 'server',
   since: '2.0.0',
   summary: 'Resets the INFO counters to 0.',
   complexity: 'O(1)',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
-  keys: [],
-  scope: 'none',
   tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
   forTests: true,
   run: runResetStatistics,
-};
+});
 
-const rewrite: CommandSpec = {
+const rewrite = serverCommand({
   name: 'rewrite',
   arity: 2,
-  group: 'server',
   since: '2.8.0',
   summary: 'Returns an error, because Holdfast has no configuration file.',
   complexity: 'O(1)',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
-  keys: [],
-  scope: 'none',
   tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
   run: ({ reply }) => reply.error(ERRORS.noConfigFile),
-};
+});
 
-const set: CommandSpec = {
+const set = serverCommand({
   name: 'set',
   arity: -4,
-  group: 'server',
   since: '2.0.0',
   summary:
     'Succeeds if the settings already have the given values. Otherwise, the error names the MemoryCluster field to set.',
   complexity: 'O(N), N = settings given',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
-  keys: [],
-  scope: 'none',
   arguments: [
     {
       name: 'data',
@@ -200,7 +189,7 @@ const set: CommandSpec = {
   tips: ['request_policy:all_nodes', 'response_policy:all_succeeded'],
   hides: (args, i) => i % 2 === 1 && i > 2 && SECRETS.has(args.text(i - 1).toLowerCase()),
   run: runSet,
-};
+});
 
 const help = helpOf({
   container: 'config',
@@ -219,16 +208,12 @@ const help = helpOf({
   ],
 });
 
-export const config: CommandSpec = {
+export const config = serverCommand({
   name: 'config',
   arity: -2,
-  group: 'server',
   since: '2.0.0',
   summary: 'Groups the subcommands that read and check the settings of this member.',
   complexity: 'varies by subcommand',
   flags: [],
-  categories: [],
-  keys: [],
-  scope: 'none',
   subcommands: [get, help, resetStatistics, rewrite, set],
-};
+});

@@ -5,8 +5,9 @@
  */
 import { fromLatin1 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
+import { serverCommand } from '#engine/commands/define.ts';
 import { writeHelp } from '#engine/commands/help.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { storedNameIn } from '#storage/keyspace/databases.ts';
 import type { KeyType } from '#storage/keyspace/keyspace.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
@@ -267,17 +268,15 @@ function reload({ args, keyspace, node, reply }: CommandContext): void {
   reply.ok();
 }
 
-export const debug: CommandSpec = {
+export const debug = serverCommand({
   name: 'debug',
   arity: -2,
-  group: 'server',
   since: '1.0.0',
   summary: 'Runs debugging subcommands for test suites. Requires the enable-test-commands option.',
   complexity: 'varies by subcommand',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
-  keys: [],
   forTests: true,
   scope: 'whole',
   run,
-};
+});

@@ -1,7 +1,8 @@
 /** Implements INFO, which returns server state and counters in the Redis text format. */
 import type { CommandIndex } from '#engine/commands/command-index.ts';
+import { serverCommand } from '#engine/commands/define.ts';
 import { mayHoldKeys } from '#engine/commands/memory-limits.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import type { InfoData } from './info-data.ts';
 import { SECTIONS } from './info-sections.ts';
 
@@ -35,18 +36,15 @@ function run(context: CommandContext): void {
   reply.verbatim('txt', node.info(sections, session));
 }
 
-export const info: CommandSpec = {
+export const info = serverCommand({
   name: 'info',
   arity: -1,
-  group: 'server',
   since: '1.0.0',
   summary: 'Returns the state and counters of this member, grouped into sections.',
   complexity: 'O(1)',
   flags: ['loading', 'stale'],
   categories: ['dangerous'],
-  keys: [],
-  scope: 'none',
   tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
   arguments: [{ name: 'section', type: 'string', flags: ['optional', 'multiple'] }],
   run,
-};
+});

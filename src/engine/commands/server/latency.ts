@@ -3,21 +3,19 @@
  * `latency-monitor-threshold` milliseconds.
  */
 import type { CommandEntry } from '#engine/commands/command-index.ts';
+import { serverCommand } from '#engine/commands/define.ts';
 import { helpOf } from '#engine/commands/help.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { LatencyEvent } from './latency-events.ts';
 import { latencyGraph } from './latency-graph.ts';
 
 const MONITORING = {
   arity: 3,
-  group: 'server',
   since: '2.8.13',
   complexity: 'O(1)',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
-  keys: [],
-  scope: 'none',
   tips: ['nondeterministic_output', 'request_policy:all_nodes', 'response_policy:special'],
 } as const;
 
@@ -58,7 +56,7 @@ function runHistogram(context: CommandContext): void {
   }
 }
 
-const histogram: CommandSpec = {
+const histogram = serverCommand({
   ...MONITORING,
   name: 'histogram',
   arity: -2,
@@ -67,9 +65,9 @@ const histogram: CommandSpec = {
   complexity: 'O(N), N = commands with recorded latencies',
   arguments: [{ name: 'command', type: 'string', flags: ['optional', 'multiple'] }],
   run: runHistogram,
-};
+});
 
-const latest: CommandSpec = {
+const latest = serverCommand({
   ...MONITORING,
   name: 'latest',
   arity: 2,
@@ -86,9 +84,9 @@ const latest: CommandSpec = {
       reply.integer(highest);
     }
   },
-};
+});
 
-const history: CommandSpec = {
+const history = serverCommand({
   ...MONITORING,
   name: 'history',
   summary: 'Returns the time and latency, in milliseconds, of each sample of an event.',
@@ -102,9 +100,9 @@ const history: CommandSpec = {
       reply.integer(milliseconds);
     }
   },
-};
+});
 
-const graph: CommandSpec = {
+const graph = serverCommand({
   ...MONITORING,
   name: 'graph',
   summary: 'Draws the latency samples of an event as a text chart.',
@@ -114,7 +112,7 @@ const graph: CommandSpec = {
     if (event === undefined) reply.error(ERRORS.noLatencySamples(args.text(2)));
     else reply.verbatim('txt', latencyGraph(event, Math.floor(node.shardTimeMs / 1000)));
   },
-};
+});
 
 /** Formats the LATENCY DOCTOR line for one event. */
 function diagnosis({ name, samples, highest }: LatencyEvent): string {
@@ -123,7 +121,7 @@ function diagnosis({ name, samples, highest }: LatencyEvent): string {
   return `${name}: latency spikes in ${samples.length} one-second intervals, average ${average} ms, maximum ${highest} ms.`;
 }
 
-const doctor: CommandSpec = {
+const doctor = serverCommand({
   ...MONITORING,
   name: 'doctor',
   arity: 2,
@@ -144,9 +142,9 @@ const doctor: CommandSpec = {
     }
     reply.verbatim('txt', `${lines.join('\n')}\n`);
   },
-};
+});
 
-const reset: CommandSpec = {
+const reset = serverCommand({
   ...MONITORING,
   name: 'reset',
   arity: -2,
@@ -160,7 +158,7 @@ const reset: CommandSpec = {
     for (let i = 2; i < args.count; i++) if (events.forget(args.text(i))) count++;
     reply.integer(count);
   },
-};
+});
 
 const help = helpOf({
   container: 'latency',
@@ -183,16 +181,12 @@ const help = helpOf({
   ],
 });
 
-export const latency: CommandSpec = {
+export const latency = serverCommand({
   name: 'latency',
   arity: -2,
-  group: 'server',
   since: '2.8.13',
   summary: 'Groups the subcommands that report command latency.',
   complexity: 'varies by subcommand',
   flags: [],
-  categories: [],
-  keys: [],
-  scope: 'none',
   subcommands: [doctor, graph, help, histogram, history, latest, reset],
-};
+});

@@ -1,6 +1,7 @@
 /** Implements MEMORY, which reports the memory usage of individual keys and of this member. */
+import { KEY, oneKey, serverCommand } from '#engine/commands/define.ts';
 import { helpOf } from '#engine/commands/help.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { fragmentationOf } from './fragmentation.ts';
 
@@ -65,83 +66,64 @@ function runStats({ keyspace, node, reply }: CommandContext): void {
   }
 }
 
-const doctor: CommandSpec = {
+const doctor = serverCommand({
   name: 'doctor',
   arity: 2,
-  group: 'server',
   since: '4.0.0',
   summary: 'Returns a fixed note on how Holdfast manages memory.',
   complexity: 'O(1)',
   flags: [],
-  categories: [],
-  keys: [],
-  scope: 'none',
   tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
   run: runDoctor,
-};
+});
 
-const mallocStats: CommandSpec = {
+const mallocStats = serverCommand({
   name: 'malloc-stats',
   arity: 2,
-  group: 'server',
   since: '4.0.0',
   summary: 'Reports that allocator statistics are not supported.',
   complexity: 'O(1)',
   flags: [],
-  categories: [],
-  keys: [],
-  scope: 'none',
   tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
   run: ({ reply }) => reply.bulkLatin1('Stats not supported for the current allocator'),
-};
+});
 
-const purge: CommandSpec = {
+const purge = serverCommand({
   name: 'purge',
   arity: 2,
-  group: 'server',
   since: '4.0.0',
   summary: 'Does nothing, because free memory is released automatically.',
   complexity: 'O(1)',
   flags: [],
-  categories: [],
-  keys: [],
-  scope: 'none',
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
   run: ({ reply }) => reply.ok(),
-};
+});
 
-const stats: CommandSpec = {
+const stats = serverCommand({
   name: 'stats',
   arity: 2,
-  group: 'server',
   since: '4.0.0',
   summary: 'Returns the key count and memory totals of this member.',
   complexity: 'O(1)',
   flags: [],
-  categories: [],
-  keys: [],
   scope: 'whole',
   tips: ['nondeterministic_output', 'request_policy:all_shards', 'response_policy:special'],
   run: runStats,
-};
+});
 
-const usage: CommandSpec = {
+const usage = serverCommand({
   name: 'usage',
   arity: -3,
-  group: 'server',
   since: '4.0.0',
   summary: 'Returns the number of bytes that a key and its value occupy.',
   complexity: 'O(1)',
   flags: ['readonly'],
   categories: ['read'],
-  keys: [{ flags: ['RO'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } }],
+  keys: [oneKey(2, ['RO'])],
   scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'count', type: 'integer', token: 'SAMPLES', flags: ['optional'] },
-  ],
+  arguments: [KEY, { name: 'count', type: 'integer', token: 'SAMPLES', flags: ['optional'] }],
   run: runUsage,
-};
+});
 
 const help = helpOf({
   container: 'memory',
@@ -162,16 +144,12 @@ const help = helpOf({
   ],
 });
 
-export const memory: CommandSpec = {
+export const memory = serverCommand({
   name: 'memory',
   arity: -2,
-  group: 'server',
   since: '4.0.0',
   summary: 'Reports the memory usage of keys and of this member.',
   complexity: 'varies by subcommand',
   flags: [],
-  categories: [],
-  keys: [],
-  scope: 'none',
   subcommands: [doctor, help, mallocStats, purge, stats, usage],
-};
+});

@@ -1,6 +1,6 @@
 /** Implements MODULE LIST, which tools send to detect features. Holdfast cannot load modules. */
+import { serverCommand } from '#engine/commands/define.ts';
 import { helpOf } from '#engine/commands/help.ts';
-import type { CommandSpec } from '#engine/commands/spec.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 
 /** The Redis modules whose commands are built in. Clients enable features by this version, 2.8.10. */
@@ -20,19 +20,17 @@ function writeModules(reply: ReplyWriter): void {
   }
 }
 
-const SHARED = { group: 'server', since: '4.0.0', keys: [], scope: 'none' } as const;
-
-const list: CommandSpec = {
-  ...SHARED,
+const list = serverCommand({
   name: 'list',
   arity: 2,
+  since: '4.0.0',
   summary: 'Returns the built-in modules, JSON and search.',
   complexity: 'O(1)',
   flags: ['admin', 'noscript'],
   categories: ['admin', 'dangerous'],
   tips: ['nondeterministic_output_order'],
   run: ({ reply }) => writeModules(reply),
-};
+});
 
 const help = helpOf({
   container: 'module',
@@ -42,13 +40,12 @@ const help = helpOf({
   lines: ['LIST', '    Return the built-in modules, JSON and search.'],
 });
 
-export const modules: CommandSpec = {
-  ...SHARED,
+export const modules = serverCommand({
   name: 'module',
   arity: -2,
+  since: '4.0.0',
   summary: 'Groups the subcommands that describe modules.',
   complexity: 'varies by subcommand',
   flags: [],
-  categories: [],
   subcommands: [list, help],
-};
+});

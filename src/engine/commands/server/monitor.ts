@@ -1,5 +1,6 @@
 /** Implements MONITOR, which streams the commands that run on this member to the connection. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { serverCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run({ reply, session }: CommandContext): void {
@@ -13,16 +14,13 @@ function run({ reply, session }: CommandContext): void {
   reply.ok();
 }
 
-export const monitor: CommandSpec = {
+export const monitor = serverCommand({
   name: 'monitor',
   arity: 1,
-  group: 'server',
   since: '1.0.0',
   summary: 'Streams the commands that run on this member to the connection, with secrets redacted.',
   complexity: 'O(1); afterward, each command writes one line per monitoring client',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
-  keys: [],
-  scope: 'none',
   run,
-};
+});

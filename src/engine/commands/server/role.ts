@@ -2,7 +2,8 @@
  * Implements ROLE, which reports whether this member is a primary or a replica. Replication offsets are indexes in the
  * transaction log.
  */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { serverCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 
 function run({ node, reply, session }: CommandContext): void {
   const { role, offset, primary, replicas } = node.replication(session.listener);
@@ -27,16 +28,13 @@ function run({ node, reply, session }: CommandContext): void {
   }
 }
 
-export const role: CommandSpec = {
+export const role = serverCommand({
   name: 'role',
   arity: 1,
-  group: 'server',
   since: '2.8.12',
   summary: "Returns this member's role and replication offset, with its replicas or its primary.",
   complexity: 'O(1)',
   flags: ['noscript', 'loading', 'stale', 'fast'],
   categories: ['admin', 'dangerous'],
-  keys: [],
-  scope: 'none',
   run,
-};
+});

@@ -2,28 +2,25 @@
  * Implements SAVE, BGSAVE and BGREWRITEAOF as no-ops, because the transaction log already stores writes on disk. They
  * exist only for test suites written for Redis (process option `enable-test-commands`).
  */
-import type { CommandSpec } from '#engine/commands/spec.ts';
+import { serverCommand } from '#engine/commands/define.ts';
 
 const SHARED = {
-  group: 'server',
   since: '1.0.0',
   complexity: 'O(1)',
   categories: ['admin', 'dangerous'],
-  keys: [],
-  scope: 'none',
   forTests: true,
 } as const;
 
-export const save: CommandSpec = {
+export const save = serverCommand({
   ...SHARED,
   name: 'save',
   arity: 1,
   summary: 'Does nothing and replies with OK, because acknowledged writes are already on disk.',
   flags: ['no_async_loading', 'admin', 'noscript', 'no_multi'],
   run: ({ reply }) => reply.ok(),
-};
+});
 
-export const bgsave: CommandSpec = {
+export const bgsave = serverCommand({
   ...SHARED,
   name: 'bgsave',
   arity: -1,
@@ -40,9 +37,9 @@ export const bgsave: CommandSpec = {
     },
   ],
   run: ({ reply }) => reply.simple('Background saving started'),
-};
+});
 
-export const bgrewriteaof: CommandSpec = {
+export const bgrewriteaof = serverCommand({
   ...SHARED,
   name: 'bgrewriteaof',
   arity: 1,
@@ -50,4 +47,4 @@ export const bgrewriteaof: CommandSpec = {
     'Does nothing and replies that a rewrite has started, because acknowledged writes are already on disk.',
   flags: ['no_async_loading', 'admin', 'noscript'],
   run: ({ reply }) => reply.simple('Background append only file rewriting started'),
-};
+});

@@ -1,17 +1,15 @@
 /** Implements SLOWLOG, which reports the most recent slow commands on this member. */
+import { serverCommand } from '#engine/commands/define.ts';
 import { helpOf } from '#engine/commands/help.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 const COUNT_DEFAULT = 10;
 
 const SHARED = {
-  group: 'server',
   since: '2.2.12',
   flags: ['admin', 'loading', 'stale'],
   categories: ['admin', 'dangerous'],
-  keys: [],
-  scope: 'none',
 } as const;
 
 function runGet({ args, node, reply }: CommandContext): void {
@@ -38,7 +36,7 @@ function runGet({ args, node, reply }: CommandContext): void {
   }
 }
 
-const get: CommandSpec = {
+const get = serverCommand({
   ...SHARED,
   name: 'get',
   arity: -2,
@@ -47,9 +45,9 @@ const get: CommandSpec = {
   tips: ['request_policy:all_nodes', 'nondeterministic_output'],
   arguments: [{ name: 'count', type: 'integer', flags: ['optional'] }],
   run: runGet,
-};
+});
 
-const length: CommandSpec = {
+const length = serverCommand({
   ...SHARED,
   name: 'len',
   arity: 2,
@@ -57,9 +55,9 @@ const length: CommandSpec = {
   complexity: 'O(1)',
   tips: ['request_policy:all_nodes', 'response_policy:agg_sum', 'nondeterministic_output'],
   run: ({ node, reply }) => reply.integer(node.slowCommands.log.length),
-};
+});
 
-const reset: CommandSpec = {
+const reset = serverCommand({
   ...SHARED,
   name: 'reset',
   arity: 2,
@@ -70,7 +68,7 @@ const reset: CommandSpec = {
     node.slowCommands.log.clear();
     reply.ok();
   },
-};
+});
 
 const help = helpOf({
   container: 'slowlog',
@@ -88,16 +86,12 @@ const help = helpOf({
   ],
 });
 
-export const slowlog: CommandSpec = {
+export const slowlog = serverCommand({
   name: 'slowlog',
   arity: -2,
-  group: 'server',
   since: '2.2.12',
   summary: 'Groups the subcommands that read and clear the log of slow commands.',
   complexity: 'varies by subcommand',
   flags: [],
-  categories: [],
-  keys: [],
-  scope: 'none',
   subcommands: [get, help, length, reset],
-};
+});

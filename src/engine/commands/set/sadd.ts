@@ -1,6 +1,7 @@
 /** Implements SADD, which adds members to a set. */
+import { KEY, oneKey, setCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findSet } from './find-set.ts';
 
 function run(context: CommandContext): void {
@@ -18,20 +19,14 @@ function run(context: CommandContext): void {
   reply.integer(added);
 }
 
-export const sadd: CommandSpec = {
+export const sadd = setCommand({
   name: 'sadd',
   arity: -3,
-  group: 'set',
   since: '1.0.0',
   summary: 'Adds members to a set and returns the number that are new.',
   complexity: 'O(N), N = members given',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['set', 'write'],
-  keys: [{ flags: ['RW', 'insert'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'member', type: 'string', flags: ['multiple'] },
-  ],
+  keys: [oneKey(1, ['RW', 'insert'])],
+  arguments: [KEY, { name: 'member', type: 'string', flags: ['multiple'] }],
   run,
-};
+});

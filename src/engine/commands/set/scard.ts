@@ -1,5 +1,6 @@
 /** Implements SCARD, which counts the members of a set. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, setCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findSet } from './find-set.ts';
 
 function run(context: CommandContext): void {
@@ -8,17 +9,14 @@ function run(context: CommandContext): void {
   else if (found === 'none') context.reply.integer(0);
 }
 
-export const scard: CommandSpec = {
+export const scard = setCommand({
   name: 'scard',
   arity: 2,
-  group: 'set',
   since: '1.0.0',
   summary: 'Counts the members of a set.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
-  categories: ['read', 'set'],
-  keys: [{ flags: ['RO'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(1, ['RO'])],
+  arguments: [KEY],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements SINTERCARD, which counts the members that are in all the given sets, up to an optional limit. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { countedKeys, KEYS, setCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { countShared } from './operations.ts';
 
@@ -31,23 +32,18 @@ function run(context: CommandContext): void {
   if (count >= 0) reply.integer(count);
 }
 
-export const sintercard: CommandSpec = {
+export const sintercard = setCommand({
   name: 'sintercard',
   arity: -3,
-  group: 'set',
   since: '7.0.0',
   summary: 'Counts the members that are in all the given sets, up to an optional limit.',
   complexity: 'O(N*M), N = members of the smallest set, M = sets',
   flags: ['readonly'],
-  categories: ['read', 'set'],
-  keys: [
-    { flags: ['RO', 'access'], begin: { index: 1 }, find: { keyNumIndex: 0, first: 1, step: 1 } },
-  ],
-  scope: 'keys',
+  keys: [countedKeys(1, ['RO', 'access'])],
   arguments: [
     { name: 'numkeys', type: 'integer' },
-    { name: 'key', type: 'key', keySpecIndex: 0, flags: ['multiple'] },
+    KEYS,
     { name: 'limit', type: 'integer', token: 'LIMIT', flags: ['optional'] },
   ],
   run,
-};
+});

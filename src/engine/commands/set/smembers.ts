@@ -1,5 +1,6 @@
 /** Implements SMEMBERS, which returns all members of a set. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, setCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findSet, replyAllMembers } from './find-set.ts';
 
 function run(context: CommandContext): void {
@@ -8,18 +9,15 @@ function run(context: CommandContext): void {
   else if (found === 'none') context.reply.set(0);
 }
 
-export const smembers: CommandSpec = {
+export const smembers = setCommand({
   name: 'smembers',
   arity: 2,
-  group: 'set',
   since: '1.0.0',
   summary: 'Lists every member of a set.',
   complexity: 'O(N), N = members of the set',
   flags: ['readonly'],
-  categories: ['read', 'set'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY],
   tips: ['nondeterministic_output_order'],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements SMISMEMBER, which checks whether a set contains each of several members. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, setCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findSet, hasMember } from './find-set.ts';
 
 function run(context: CommandContext): void {
@@ -12,20 +13,14 @@ function run(context: CommandContext): void {
   }
 }
 
-export const smismember: CommandSpec = {
+export const smismember = setCommand({
   name: 'smismember',
   arity: -3,
-  group: 'set',
   since: '6.2.0',
   summary: 'Checks whether a set contains each of the given members.',
   complexity: 'O(N), N = members given',
   flags: ['readonly', 'fast'],
-  categories: ['read', 'set'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'member', type: 'string', flags: ['multiple'] },
-  ],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY, { name: 'member', type: 'string', flags: ['multiple'] }],
   run,
-};
+});

@@ -1,8 +1,9 @@
 /** Implements SMOVE, which moves a member from one set to another. */
+import { oneKey, setCommand } from '#engine/commands/define.ts';
 import { sameKey } from '#engine/commands/generic/move-key.ts';
 import { mayGrow } from '#engine/commands/memory-limits.ts';
 import { raise, raiseShrunk } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findSet, hasMember } from './find-set.ts';
 
 function run(context: CommandContext): void {
@@ -37,28 +38,18 @@ function run(context: CommandContext): void {
   reply.integer(1);
 }
 
-export const smove: CommandSpec = {
+export const smove = setCommand({
   name: 'smove',
   arity: 4,
-  group: 'set',
   since: '1.0.0',
   summary: 'Removes a member from one set and adds it to another.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
-  categories: ['set', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'delete'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-    { flags: ['RW', 'insert'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } },
-  ],
-  scope: 'keys',
+  keys: [oneKey(1, ['RW', 'access', 'delete']), oneKey(2, ['RW', 'insert'])],
   arguments: [
     { name: 'source', type: 'key', keySpecIndex: 0 },
     { name: 'destination', type: 'key', keySpecIndex: 1 },
     { name: 'member', type: 'string' },
   ],
   run,
-};
+});

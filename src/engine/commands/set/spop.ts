@@ -1,7 +1,8 @@
 /** Implements SPOP, which removes and returns random members of a set. */
+import { KEY, oneKey, setCommand } from '#engine/commands/define.ts';
 import { effectBytesOf, mayWrite, replyIsLost } from '#engine/commands/memory-limits.ts';
 import { raiseShrunk } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import { findSet, replyAllMembers } from './find-set.ts';
 
@@ -71,27 +72,15 @@ function popMember({ args, keyspace, reply }: CommandContext): void {
   sets.remove(args.bytes, args.start(1), args.end(1), scratch.bytes, 0, scratch.length);
 }
 
-export const spop: CommandSpec = {
+export const spop = setCommand({
   name: 'spop',
   arity: -2,
-  group: 'set',
   since: '1.0.0',
   summary: 'Removes and returns random members of a set.',
   complexity: 'O(N), N = members popped',
   flags: ['write', 'fast'],
-  categories: ['set', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'delete'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-  ],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'count', since: '3.2.0', type: 'integer', flags: ['optional'] },
-  ],
+  keys: [oneKey(1, ['RW', 'access', 'delete'])],
+  arguments: [KEY, { name: 'count', since: '3.2.0', type: 'integer', flags: ['optional'] }],
   tips: ['nondeterministic_output'],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements SRANDMEMBER, which returns random members of a set. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, setCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findSet } from './find-set.ts';
 import { MemberBuffer } from './member-buffer.ts';
@@ -98,21 +99,15 @@ function replyMany({ keyspace, reply }: CommandContext, count: number): void {
   }
 }
 
-export const srandmember: CommandSpec = {
+export const srandmember = setCommand({
   name: 'srandmember',
   arity: -2,
-  group: 'set',
   since: '1.0.0',
   summary: 'Returns random members of a set without removing them.',
   complexity: 'O(N), N = members returned, or all members if the count is large',
   flags: ['readonly'],
-  categories: ['read', 'set'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'count', since: '2.6.0', type: 'integer', flags: ['optional'] },
-  ],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY, { name: 'count', since: '2.6.0', type: 'integer', flags: ['optional'] }],
   tips: ['nondeterministic_output'],
   run,
-};
+});

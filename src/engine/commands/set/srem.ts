@@ -1,6 +1,7 @@
 /** Implements SREM, which removes members from a set. */
+import { KEY, oneKey, setCommand } from '#engine/commands/define.ts';
 import { raiseShrunk } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findSet } from './find-set.ts';
 
 function run(context: CommandContext): void {
@@ -24,20 +25,14 @@ function run(context: CommandContext): void {
   reply.integer(removed);
 }
 
-export const srem: CommandSpec = {
+export const srem = setCommand({
   name: 'srem',
   arity: -3,
-  group: 'set',
   since: '1.0.0',
   summary: 'Removes members from a set, and deletes the key if no member remains.',
   complexity: 'O(N), N = members given',
   flags: ['write', 'fast'],
-  categories: ['set', 'write'],
-  keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'member', type: 'string', flags: ['multiple'] },
-  ],
+  keys: [oneKey(1, ['RW', 'delete'])],
+  arguments: [KEY, { name: 'member', type: 'string', flags: ['multiple'] }],
   run,
-};
+});

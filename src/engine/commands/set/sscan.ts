@@ -1,6 +1,7 @@
 /** Implements SSCAN, which iterates over the members of a set with a cursor. */
+import { KEY, oneKey, setCommand } from '#engine/commands/define.ts';
 import { type Elements, scanCollection } from '#engine/commands/scan-collection.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findSet } from './find-set.ts';
 
 function open({ keyspace, reply }: CommandContext): Elements {
@@ -23,23 +24,20 @@ function run(context: CommandContext): void {
   scanCollection(context, (found) => findSet(found, 1), open);
 }
 
-export const sscan: CommandSpec = {
+export const sscan = setCommand({
   name: 'sscan',
   arity: -3,
-  group: 'set',
   since: '2.8.0',
   summary: 'Returns the next members of a cursor-based scan of a set.',
   complexity: 'O(1) per call, O(N) for a full scan, N = members',
   flags: ['readonly'],
-  categories: ['read', 'set'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'cursor', type: 'integer' },
     { name: 'pattern', type: 'pattern', token: 'MATCH', flags: ['optional'] },
     { name: 'count', type: 'integer', token: 'COUNT', flags: ['optional'] },
   ],
   tips: ['nondeterministic_output'],
   run,
-};
+});

@@ -2,29 +2,27 @@
  * Implements BZPOPMIN, which pops the lowest-scoring member of the first non-empty sorted set and blocks while all are
  * empty.
  */
+import { sortedSetCommand } from '#engine/commands/define.ts';
 import {
   KEYS_THEN_TIMEOUT,
   KEYS_THEN_TIMEOUT_ARGUMENTS,
 } from '#engine/commands/keys-then-timeout.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { blockingPop } from './blocking-pop.ts';
 
 function run(context: CommandContext): void {
   blockingPop(context, false);
 }
 
-export const bzpopmin: CommandSpec = {
+export const bzpopmin = sortedSetCommand({
   name: 'bzpopmin',
   arity: -3,
-  group: 'sorted-set',
   since: '5.0.0',
   summary:
     'Pops the lowest-scoring member of the first non-empty sorted set, blocking while all are empty.',
   complexity: 'O(log(N)), N = members',
   flags: ['write', 'fast', 'blocking'],
-  categories: ['sortedset', 'write'],
   keys: KEYS_THEN_TIMEOUT,
-  scope: 'keys',
   arguments: KEYS_THEN_TIMEOUT_ARGUMENTS,
   run,
-};
+});

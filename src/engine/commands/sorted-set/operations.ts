@@ -4,6 +4,7 @@
  * checked before options. Sources are combined from smallest to largest, also as in Redis, because floating-point sums
  * depend on the order.
  */
+import { pureToken } from '#engine/commands/define.ts';
 import { mayHoldKeys } from '#engine/commands/memory-limits.ts';
 import type { ArgumentDoc, CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
@@ -22,11 +23,7 @@ export const COMBINE_ARGUMENTS: readonly ArgumentDoc[] = [
     type: 'oneof',
     token: 'AGGREGATE',
     flags: ['optional'],
-    arguments: [
-      { name: 'sum', type: 'pure-token', token: 'SUM' },
-      { name: 'min', type: 'pure-token', token: 'MIN' },
-      { name: 'max', type: 'pure-token', token: 'MAX' },
-    ],
+    arguments: [pureToken('SUM'), pureToken('MIN'), pureToken('MAX')],
   },
 ];
 

@@ -1,44 +1,36 @@
 /** Implements ZADD, which adds members to a sorted set or updates their scores. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, pureToken, sortedSetCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { addScores } from './add-scores.ts';
 
 function run(context: CommandContext): void {
   addScores(context, false);
 }
 
-export const zadd: CommandSpec = {
+export const zadd = sortedSetCommand({
   name: 'zadd',
   arity: -4,
-  group: 'sorted-set',
   since: '1.2.0',
   summary:
     'Sets the scores of sorted-set members, adding new members, subject to optional conditions.',
   complexity: 'O(log(N)) per member, N = members of the sorted set',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['sortedset', 'write'],
-  keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RW', 'update'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     {
       name: 'condition',
       since: '3.0.2',
       type: 'oneof',
       flags: ['optional'],
-      arguments: [
-        { name: 'nx', type: 'pure-token', token: 'NX' },
-        { name: 'xx', type: 'pure-token', token: 'XX' },
-      ],
+      arguments: [pureToken('NX'), pureToken('XX')],
     },
     {
       name: 'comparison',
       since: '6.2.0',
       type: 'oneof',
       flags: ['optional'],
-      arguments: [
-        { name: 'gt', type: 'pure-token', token: 'GT' },
-        { name: 'lt', type: 'pure-token', token: 'LT' },
-      ],
+      arguments: [pureToken('GT'), pureToken('LT')],
     },
     { name: 'change', since: '3.0.2', type: 'pure-token', token: 'CH', flags: ['optional'] },
     { name: 'increment', since: '3.0.2', type: 'pure-token', token: 'INCR', flags: ['optional'] },
@@ -53,4 +45,4 @@ export const zadd: CommandSpec = {
     },
   ],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements ZCARD, which counts the members of a sorted set. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, sortedSetCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findSortedSet } from './find-sorted-set.ts';
 
 function run(context: CommandContext): void {
@@ -8,17 +9,14 @@ function run(context: CommandContext): void {
   else if (found === 'none') context.reply.integer(0);
 }
 
-export const zcard: CommandSpec = {
+export const zcard = sortedSetCommand({
   name: 'zcard',
   arity: 2,
-  group: 'sorted-set',
   since: '1.2.0',
   summary: 'Counts the members of a sorted set.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
-  categories: ['read', 'sortedset'],
-  keys: [{ flags: ['RO'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(1, ['RO'])],
+  arguments: [KEY],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements ZCOUNT, which counts the members whose scores are in a range. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, sortedSetCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { ScoreBounds } from './bounds.ts';
 import { findSortedSet } from './find-sorted-set.ts';
@@ -23,21 +24,14 @@ function run(context: CommandContext): void {
   reply.integer(Math.max(0, bounds.endRank(sortedSets) - first));
 }
 
-export const zcount: CommandSpec = {
+export const zcount = sortedSetCommand({
   name: 'zcount',
   arity: 4,
-  group: 'sorted-set',
   since: '2.0.0',
   summary: 'Counts the sorted-set members whose scores are between two bounds.',
   complexity: 'O(log(N)), N = members',
   flags: ['readonly', 'fast'],
-  categories: ['read', 'sortedset'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'min', type: 'double' },
-    { name: 'max', type: 'double' },
-  ],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY, { name: 'min', type: 'double' }, { name: 'max', type: 'double' }],
   run,
-};
+});

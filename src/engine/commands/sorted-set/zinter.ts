@@ -1,30 +1,26 @@
 /** Implements ZINTER, which returns the members that are in all the given sorted sets. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { countedKeys, KEYS, optionalToken, sortedSetCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { COMBINE_ARGUMENTS, operate } from './operations.ts';
 
 function run(context: CommandContext): void {
   operate(context, 'intersection', 'reply', 1, 'zinter');
 }
 
-export const zinter: CommandSpec = {
+export const zinter = sortedSetCommand({
   name: 'zinter',
   arity: -3,
-  group: 'sorted-set',
   since: '6.2.0',
   summary: 'Returns the members that are in all the given sorted sets, combining their scores.',
   complexity:
     'O(N*K + M*log(M)), N = members of the smallest key, K = keys, M = members in the result',
   flags: ['readonly'],
-  categories: ['read', 'sortedset'],
-  keys: [
-    { flags: ['RO', 'access'], begin: { index: 1 }, find: { keyNumIndex: 0, first: 1, step: 1 } },
-  ],
-  scope: 'keys',
+  keys: [countedKeys(1, ['RO', 'access'])],
   arguments: [
     { name: 'numkeys', type: 'integer' },
-    { name: 'key', type: 'key', keySpecIndex: 0, flags: ['multiple'] },
+    KEYS,
     ...COMBINE_ARGUMENTS,
-    { name: 'withscores', type: 'pure-token', token: 'WITHSCORES', flags: ['optional'] },
+    optionalToken('WITHSCORES'),
   ],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements ZMSCORE, which returns the scores of several sorted-set members. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, sortedSetCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findMember, findSortedSet } from './find-sorted-set.ts';
 
 function run(context: CommandContext): void {
@@ -13,20 +14,14 @@ function run(context: CommandContext): void {
   }
 }
 
-export const zmscore: CommandSpec = {
+export const zmscore = sortedSetCommand({
   name: 'zmscore',
   arity: -3,
-  group: 'sorted-set',
   since: '6.2.0',
   summary: 'Returns the scores of the given sorted-set members, with null for each missing member.',
   complexity: 'O(N), N = members named',
   flags: ['readonly', 'fast'],
-  categories: ['read', 'sortedset'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'member', type: 'string', flags: ['multiple'] },
-  ],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY, { name: 'member', type: 'string', flags: ['multiple'] }],
   run,
-};
+});

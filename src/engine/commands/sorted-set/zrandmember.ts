@@ -1,5 +1,6 @@
 /** Implements ZRANDMEMBER, which returns random members of a sorted set. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, optionalToken, sortedSetCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { beginMembers, findSortedSet, replyMember } from './find-sorted-set.ts';
 
@@ -95,29 +96,23 @@ function replyMany(context: CommandContext, count: number, withScores: boolean):
   }
 }
 
-export const zrandmember: CommandSpec = {
+export const zrandmember = sortedSetCommand({
   name: 'zrandmember',
   arity: -2,
-  group: 'sorted-set',
   since: '6.2.0',
   summary: 'Returns random members of a sorted set, optionally with their scores.',
   complexity: 'O(N), N = members returned, or all members if the count is large',
   flags: ['readonly'],
-  categories: ['read', 'sortedset'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     {
       name: 'options',
       type: 'block',
       flags: ['optional'],
-      arguments: [
-        { name: 'count', type: 'integer' },
-        { name: 'withscores', type: 'pure-token', token: 'WITHSCORES', flags: ['optional'] },
-      ],
+      arguments: [{ name: 'count', type: 'integer' }, optionalToken('WITHSCORES')],
     },
   ],
   tips: ['nondeterministic_output'],
   run,
-};
+});

@@ -1,25 +1,29 @@
 /** Implements ZRANGE, which returns the sorted-set members in a rank, score or lexicographic range. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import {
+  KEY,
+  oneKey,
+  optionalToken,
+  pureToken,
+  sortedSetCommand,
+} from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { replyRange } from './range-query.ts';
 
 function run(context: CommandContext): void {
   replyRange(context, 'option', 'option');
 }
 
-export const zrange: CommandSpec = {
+export const zrange = sortedSetCommand({
   name: 'zrange',
   arity: -4,
-  group: 'sorted-set',
   since: '1.2.0',
   summary:
     'Returns the sorted-set members in a rank, score or lexicographic range, in either order.',
   complexity: 'O(log(N)+M), N = members, M = members returned',
   flags: ['readonly'],
-  categories: ['read', 'sortedset'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'start', type: 'string' },
     { name: 'stop', type: 'string' },
     {
@@ -27,10 +31,7 @@ export const zrange: CommandSpec = {
       since: '6.2.0',
       type: 'oneof',
       flags: ['optional'],
-      arguments: [
-        { name: 'byscore', type: 'pure-token', token: 'BYSCORE' },
-        { name: 'bylex', type: 'pure-token', token: 'BYLEX' },
-      ],
+      arguments: [pureToken('BYSCORE'), pureToken('BYLEX')],
     },
     { name: 'rev', since: '6.2.0', type: 'pure-token', token: 'REV', flags: ['optional'] },
     {
@@ -44,7 +45,7 @@ export const zrange: CommandSpec = {
         { name: 'count', type: 'integer' },
       ],
     },
-    { name: 'withscores', type: 'pure-token', token: 'WITHSCORES', flags: ['optional'] },
+    optionalToken('WITHSCORES'),
   ],
   run,
-};
+});

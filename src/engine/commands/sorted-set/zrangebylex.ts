@@ -1,25 +1,23 @@
 /** Implements ZRANGEBYLEX, which returns the members in a lexicographic range. It assumes that all scores are equal. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, sortedSetCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { replyRange } from './range-query.ts';
 
 function run(context: CommandContext): void {
   replyRange(context, 'member', 'forward');
 }
 
-export const zrangebylex: CommandSpec = {
+export const zrangebylex = sortedSetCommand({
   name: 'zrangebylex',
   arity: -4,
-  group: 'sorted-set',
   since: '2.8.9',
   deprecated: { since: '6.2.0', replacedBy: '`ZRANGE` with the `BYLEX` argument' },
   summary: 'Returns the sorted-set members in a lexicographic range, in ascending order.',
   complexity: 'O(log(N)+M), N = members, M = members returned',
   flags: ['readonly'],
-  categories: ['read', 'sortedset'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'min', type: 'string' },
     { name: 'max', type: 'string' },
     {
@@ -34,4 +32,4 @@ export const zrangebylex: CommandSpec = {
     },
   ],
   run,
-};
+});

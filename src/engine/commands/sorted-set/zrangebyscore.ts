@@ -1,25 +1,23 @@
 /** Implements ZRANGEBYSCORE, which returns the members whose scores are in a range. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, sortedSetCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { replyRange } from './range-query.ts';
 
 function run(context: CommandContext): void {
   replyRange(context, 'score', 'forward');
 }
 
-export const zrangebyscore: CommandSpec = {
+export const zrangebyscore = sortedSetCommand({
   name: 'zrangebyscore',
   arity: -4,
-  group: 'sorted-set',
   since: '1.0.5',
   deprecated: { since: '6.2.0', replacedBy: '`ZRANGE` with the `BYSCORE` argument' },
   summary: 'Returns the sorted-set members whose scores are between two bounds, lowest first.',
   complexity: 'O(log(N)+M), N = members, M = members returned',
   flags: ['readonly'],
-  categories: ['read', 'sortedset'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'min', type: 'double' },
     { name: 'max', type: 'double' },
     {
@@ -41,4 +39,4 @@ export const zrangebyscore: CommandSpec = {
     },
   ],
   run,
-};
+});

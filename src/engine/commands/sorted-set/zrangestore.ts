@@ -1,5 +1,6 @@
 /** Implements ZRANGESTORE, which copies a range of a sorted set to a destination key. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { oneKey, optionalToken, pureToken, sortedSetCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findSortedSet } from './find-sorted-set.ts';
 import { RangeQuery } from './range-query.ts';
@@ -34,20 +35,14 @@ function gather(context: CommandContext): void {
   }
 }
 
-export const zrangestore: CommandSpec = {
+export const zrangestore = sortedSetCommand({
   name: 'zrangestore',
   arity: -5,
-  group: 'sorted-set',
   since: '6.2.0',
   summary: 'Copies the members that ZRANGE would return, with their scores, to a destination key.',
   complexity: 'O(log(N)+M), N = members, M = members stored',
   flags: ['write', 'denyoom'],
-  categories: ['sortedset', 'write'],
-  keys: [
-    { flags: ['OW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } },
-    { flags: ['RO', 'access'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } },
-  ],
-  scope: 'keys',
+  keys: [oneKey(1, ['OW', 'update']), oneKey(2, ['RO', 'access'])],
   arguments: [
     { name: 'dst', type: 'key', keySpecIndex: 0 },
     { name: 'src', type: 'key', keySpecIndex: 1 },
@@ -57,12 +52,9 @@ export const zrangestore: CommandSpec = {
       name: 'sortby',
       type: 'oneof',
       flags: ['optional'],
-      arguments: [
-        { name: 'byscore', type: 'pure-token', token: 'BYSCORE' },
-        { name: 'bylex', type: 'pure-token', token: 'BYLEX' },
-      ],
+      arguments: [pureToken('BYSCORE'), pureToken('BYLEX')],
     },
-    { name: 'rev', type: 'pure-token', token: 'REV', flags: ['optional'] },
+    optionalToken('REV'),
     {
       name: 'limit',
       type: 'block',
@@ -75,4 +67,4 @@ export const zrangestore: CommandSpec = {
     },
   ],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements ZREM, which removes members from a sorted set. */
+import { KEY, oneKey, sortedSetCommand } from '#engine/commands/define.ts';
 import { raiseShrunk } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findSortedSet } from './find-sorted-set.ts';
 
 function run(context: CommandContext): void {
@@ -24,20 +25,14 @@ function run(context: CommandContext): void {
   reply.integer(removed);
 }
 
-export const zrem: CommandSpec = {
+export const zrem = sortedSetCommand({
   name: 'zrem',
   arity: -3,
-  group: 'sorted-set',
   since: '1.2.0',
   summary: 'Removes members from a sorted set, and deletes the key if no member remains.',
   complexity: 'O(M*log(N)), M = members given, N = members of the sorted set',
   flags: ['write', 'fast'],
-  categories: ['sortedset', 'write'],
-  keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'member', type: 'string', flags: ['multiple'] },
-  ],
+  keys: [oneKey(1, ['RW', 'delete'])],
+  arguments: [KEY, { name: 'member', type: 'string', flags: ['multiple'] }],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements ZREMRANGEBYSCORE, which removes the members whose scores are in a range. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, sortedSetCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { ScoreBounds } from './bounds.ts';
 import { removeWithin } from './remove-range.ts';
@@ -10,21 +11,14 @@ function run(context: CommandContext): void {
   removeWithin(context, bounds, ERRORS.boundNotFloat, 'zremrangebyscore');
 }
 
-export const zremrangebyscore: CommandSpec = {
+export const zremrangebyscore = sortedSetCommand({
   name: 'zremrangebyscore',
   arity: 4,
-  group: 'sorted-set',
   since: '1.2.0',
   summary: 'Removes the sorted-set members whose scores are between two bounds.',
   complexity: 'O(M*log(N)), N = members, M = members removed',
   flags: ['write'],
-  categories: ['sortedset', 'write'],
-  keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'min', type: 'double' },
-    { name: 'max', type: 'double' },
-  ],
+  keys: [oneKey(1, ['RW', 'delete'])],
+  arguments: [KEY, { name: 'min', type: 'double' }, { name: 'max', type: 'double' }],
   run,
-};
+});

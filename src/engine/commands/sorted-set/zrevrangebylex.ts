@@ -2,27 +2,25 @@
  * Implements ZREVRANGEBYLEX, which returns the members in a lexicographic range in descending order. It assumes that
  * all scores are equal.
  */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, sortedSetCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { replyRange } from './range-query.ts';
 
 function run(context: CommandContext): void {
   replyRange(context, 'member', 'reverse');
 }
 
-export const zrevrangebylex: CommandSpec = {
+export const zrevrangebylex = sortedSetCommand({
   name: 'zrevrangebylex',
   arity: -4,
-  group: 'sorted-set',
   since: '2.8.9',
   deprecated: { since: '6.2.0', replacedBy: '`ZRANGE` with the `REV` and `BYLEX` arguments' },
   summary: 'Returns the sorted-set members in a lexicographic range, in descending order.',
   complexity: 'O(log(N)+M), N = members, M = members returned',
   flags: ['readonly'],
-  categories: ['read', 'sortedset'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'max', type: 'string' },
     { name: 'min', type: 'string' },
     {
@@ -37,4 +35,4 @@ export const zrevrangebylex: CommandSpec = {
     },
   ],
   run,
-};
+});

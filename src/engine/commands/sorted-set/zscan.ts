@@ -1,6 +1,13 @@
 /** Implements ZSCAN, which iterates over the members and scores of a sorted set with a cursor. */
+import {
+  defineCommand,
+  KEY,
+  oneKey,
+  optionalToken,
+  sortedSetCommand,
+} from '#engine/commands/define.ts';
 import { type Elements, scanCollection } from '#engine/commands/scan-collection.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { formatDouble, formatSeventeenDigits } from '#protocol/resp/number.ts';
 import { findSortedSet } from './find-sorted-set.ts';
 
@@ -32,33 +39,27 @@ function run(context: CommandContext): void {
   scanCollection(context, find, open);
 }
 
-export const zscan: CommandSpec = {
+export const zscan = sortedSetCommand({
   name: 'zscan',
   arity: -3,
-  group: 'sorted-set',
   since: '2.8.0',
   summary: 'Returns the next members and scores of a cursor-based scan of a sorted set.',
   complexity: 'O(1) per call, O(N) for a full scan, N = members',
   flags: ['readonly'],
-  categories: ['read', 'sortedset'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'cursor', type: 'integer' },
     { name: 'pattern', type: 'pattern', token: 'MATCH', flags: ['optional'] },
     { name: 'count', type: 'integer', token: 'COUNT', flags: ['optional'] },
   ],
   tips: ['nondeterministic_output'],
   run,
-};
+});
 
 /** The variant that accepts NOSCORES, which Valkey 8.0 added. */
-export const zscanWithNoScores: CommandSpec = {
+export const zscanWithNoScores = defineCommand({
   ...zscan,
-  arguments: [
-    ...(zscan.arguments ?? []),
-    { name: 'noscores', type: 'pure-token', token: 'NOSCORES', flags: ['optional'] },
-  ],
+  arguments: [...(zscan.arguments ?? []), optionalToken('NOSCORES')],
   run: (context) => scanCollection(context, find, open, 'NOSCORES'),
-};
+});

@@ -1,5 +1,6 @@
 /** Implements ZSCORE, which returns the score of a sorted-set member. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, sortedSetCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findMember, findSortedSet } from './find-sorted-set.ts';
 
 function run(context: CommandContext): void {
@@ -12,20 +13,14 @@ function run(context: CommandContext): void {
   }
 }
 
-export const zscore: CommandSpec = {
+export const zscore = sortedSetCommand({
   name: 'zscore',
   arity: 3,
-  group: 'sorted-set',
   since: '1.2.0',
   summary: 'Returns the score of a sorted-set member, or null if it does not exist.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
-  categories: ['read', 'sortedset'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'member', type: 'string' },
-  ],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY, { name: 'member', type: 'string' }],
   run,
-};
+});

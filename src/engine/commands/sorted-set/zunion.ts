@@ -1,29 +1,25 @@
 /** Implements ZUNION, which returns the members that are in any of the given sorted sets. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { countedKeys, KEYS, optionalToken, sortedSetCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { COMBINE_ARGUMENTS, operate } from './operations.ts';
 
 function run(context: CommandContext): void {
   operate(context, 'union', 'reply', 1, 'zunion');
 }
 
-export const zunion: CommandSpec = {
+export const zunion = sortedSetCommand({
   name: 'zunion',
   arity: -3,
-  group: 'sorted-set',
   since: '6.2.0',
   summary: 'Returns the members that are in any of the given sorted sets, combining their scores.',
   complexity: 'O(N + M*log(M)), N = members of all keys, M = members in the result',
   flags: ['readonly'],
-  categories: ['read', 'sortedset'],
-  keys: [
-    { flags: ['RO', 'access'], begin: { index: 1 }, find: { keyNumIndex: 0, first: 1, step: 1 } },
-  ],
-  scope: 'keys',
+  keys: [countedKeys(1, ['RO', 'access'])],
   arguments: [
     { name: 'numkeys', type: 'integer' },
-    { name: 'key', type: 'key', keySpecIndex: 0, flags: ['multiple'] },
+    KEYS,
     ...COMBINE_ARGUMENTS,
-    { name: 'withscores', type: 'pure-token', token: 'WITHSCORES', flags: ['optional'] },
+    optionalToken('WITHSCORES'),
   ],
   run,
-};
+});

@@ -1,26 +1,21 @@
 /** Implements ZUNIONSTORE, which stores the union of sorted sets in a destination key. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { countedKeys, oneKey, sortedSetCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { COMBINE_ARGUMENTS, operate } from './operations.ts';
 
 function run(context: CommandContext): void {
   operate(context, 'union', 'store', 2, 'zunionstore');
 }
 
-export const zunionstore: CommandSpec = {
+export const zunionstore = sortedSetCommand({
   name: 'zunionstore',
   arity: -4,
-  group: 'sorted-set',
   since: '2.0.0',
   summary:
     'Stores the members that are in any of the given sorted sets in a destination key, combining their scores.',
   complexity: 'O(N + M*log(M)), N = members of all keys, M = members in the result',
   flags: ['write', 'denyoom'],
-  categories: ['sortedset', 'write'],
-  keys: [
-    { flags: ['OW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } },
-    { flags: ['RO', 'access'], begin: { index: 2 }, find: { keyNumIndex: 0, first: 1, step: 1 } },
-  ],
-  scope: 'keys',
+  keys: [oneKey(1, ['OW', 'update']), countedKeys(2, ['RO', 'access'])],
   arguments: [
     { name: 'destination', type: 'key', keySpecIndex: 0 },
     { name: 'numkeys', type: 'integer' },
@@ -28,4 +23,4 @@ export const zunionstore: CommandSpec = {
     ...COMBINE_ARGUMENTS,
   ],
   run,
-};
+});

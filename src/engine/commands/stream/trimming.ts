@@ -2,6 +2,7 @@
  * Parses and applies the trimming options of XADD and XTRIM (MAXLEN, MINID, `~` and LIMIT), which remove the oldest
  * entries of a stream.
  */
+import { pureToken } from '#engine/commands/define.ts';
 import type { ArgumentDoc, CommandContext } from '#engine/commands/spec.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
@@ -199,7 +200,7 @@ export const TRIM_ARGUMENTS: readonly ArgumentDoc[] = [
     name: 'strategy',
     type: 'oneof',
     arguments: [
-      { name: 'maxlen', type: 'pure-token', token: 'MAXLEN' },
+      pureToken('MAXLEN'),
       { name: 'minid', since: '6.2.0', type: 'pure-token', token: 'MINID' },
     ],
   },

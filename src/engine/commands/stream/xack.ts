@@ -1,5 +1,6 @@
 /** Implements XACK, which removes processed entries from a consumer group's pending list. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, streamCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { maxPendingChanges } from './consumers.ts';
@@ -35,21 +36,18 @@ function run(context: CommandContext): void {
   reply.integer(acknowledged);
 }
 
-export const xack: CommandSpec = {
+export const xack = streamCommand({
   name: 'xack',
   arity: -4,
-  group: 'stream',
   since: '5.0.0',
   summary: "Acknowledges entries, which removes them from a consumer group's pending list.",
   complexity: 'O(log(N)) per ID, N = pending entries',
   flags: ['write', 'fast'],
-  categories: ['stream', 'write'],
-  keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RW', 'update'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'group', type: 'string' },
     { name: 'id', type: 'string', flags: ['multiple'] },
   ],
   run,
-};
+});

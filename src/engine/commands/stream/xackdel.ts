@@ -1,6 +1,7 @@
 /** Implements XACKDEL, which acknowledges the pending entries of a consumer group and deletes them from the stream. */
+import { KEY, oneKey, streamCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { DELETED, DELETION_ARGUMENTS, Deletion, NO_ENTRY } from './deletion.ts';
 import { findGroup, findStream } from './replies.ts';
 
@@ -33,27 +34,14 @@ function run(context: CommandContext): void {
   if (hasDeleted) raise(context, 'xdel');
 }
 
-export const xackdel: CommandSpec = {
+export const xackdel = streamCommand({
   name: 'xackdel',
   arity: -6,
-  group: 'stream',
   since: '8.2.0',
   summary: 'Acknowledges pending entries of a consumer group and deletes them from the stream.',
   complexity: 'O(log(N) * G) per ID, N = entries, G = consumer groups',
   flags: ['write', 'fast'],
-  categories: ['stream', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'update', 'delete'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-  ],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'group', type: 'string' },
-    ...DELETION_ARGUMENTS,
-  ],
+  keys: [oneKey(1, ['RW', 'update', 'delete'])],
+  arguments: [KEY, { name: 'group', type: 'string' }, ...DELETION_ARGUMENTS],
   run,
-};
+});

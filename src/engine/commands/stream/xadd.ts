@@ -1,6 +1,7 @@
 /** Implements XADD, which appends an entry to a stream and can trim the stream. */
+import { KEY, oneKey, streamCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { HIGHEST, LOWEST } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { EntryId } from './entry-id.ts';
@@ -62,20 +63,17 @@ function append({ args, keyspace }: CommandContext, from: number): void {
   streams.append(bytes, args.start(1), args.end(1), entryId.id);
 }
 
-export const xadd: CommandSpec = {
+export const xadd = streamCommand({
   name: 'xadd',
   arity: -5,
-  group: 'stream',
   since: '5.0.0',
   summary: 'Appends an entry to a stream and optionally trims the stream.',
   complexity: 'O(log(N)), N = blocks of the stream; trimming adds O(M), M = entries removed',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['stream', 'write'],
-  keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RW', 'update'])],
   formatLevel: 2,
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     {
       name: 'nomkstream',
       since: '6.2.0',
@@ -104,4 +102,4 @@ export const xadd: CommandSpec = {
   ],
   tips: ['nondeterministic_output'],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements XAUTOCLAIM, which scans a consumer group's pending entries and transfers the idle ones to a consumer. */
+import { KEY, oneKey, optionalToken, streamCommand } from '#engine/commands/define.ts';
 import { mayGrow } from '#engine/commands/memory-limits.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { maxPendingChanges, useConsumer } from './consumers.ts';
@@ -87,27 +88,24 @@ function claim(context: CommandContext, most: number, minIdleMs: number, onlyIds
   for (const one of deleted) reply.bulkLatin1(one);
 }
 
-export const xautoclaim: CommandSpec = {
+export const xautoclaim = streamCommand({
   name: 'xautoclaim',
   arity: -6,
-  group: 'stream',
   since: '6.2.0',
   summary:
     "Scans a consumer group's pending entries and transfers those that have been idle long enough to a consumer.",
   complexity: 'O(M*log(N)), M = entries scanned, N = pending entries',
   flags: ['write', 'fast'],
-  categories: ['stream', 'write'],
-  keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RW', 'delete'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'group', type: 'string' },
     { name: 'consumer', type: 'string' },
     { name: 'min-idle-time', type: 'string' },
     { name: 'start', type: 'string' },
     { name: 'count', type: 'integer', token: 'COUNT', flags: ['optional'] },
-    { name: 'justid', type: 'pure-token', token: 'JUSTID', flags: ['optional'] },
+    optionalToken('JUSTID'),
   ],
   tips: ['nondeterministic_output'],
   run,
-};
+});

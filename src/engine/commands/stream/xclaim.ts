@@ -1,6 +1,7 @@
 /** Implements XCLAIM, which transfers pending stream entries to another consumer of the group. */
+import { KEY, oneKey, optionalToken, streamCommand } from '#engine/commands/define.ts';
 import { mayGrow } from '#engine/commands/memory-limits.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { maxPendingChanges, useConsumer } from './consumers.ts';
@@ -121,19 +122,16 @@ function claim(context: CommandContext, minIdleMs: number): boolean {
   return true;
 }
 
-export const xclaim: CommandSpec = {
+export const xclaim = streamCommand({
   name: 'xclaim',
   arity: -6,
-  group: 'stream',
   since: '5.0.0',
   summary: 'Transfers the given pending entries to another consumer of the group.',
   complexity: 'O(log(N)) per ID, N = pending entries',
   flags: ['write', 'fast'],
-  categories: ['stream', 'write'],
-  keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RW', 'update'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'group', type: 'string' },
     { name: 'consumer', type: 'string' },
     { name: 'min-idle-time', type: 'string' },
@@ -141,10 +139,10 @@ export const xclaim: CommandSpec = {
     { name: 'ms', type: 'integer', token: 'IDLE', flags: ['optional'] },
     { name: 'unix-time-milliseconds', type: 'unix-time', token: 'TIME', flags: ['optional'] },
     { name: 'count', type: 'integer', token: 'RETRYCOUNT', flags: ['optional'] },
-    { name: 'force', type: 'pure-token', token: 'FORCE', flags: ['optional'] },
-    { name: 'justid', type: 'pure-token', token: 'JUSTID', flags: ['optional'] },
+    optionalToken('FORCE'),
+    optionalToken('JUSTID'),
     { name: 'lastid', type: 'string', token: 'LASTID', flags: ['optional'] },
   ],
   tips: ['nondeterministic_output'],
   run,
-};
+});

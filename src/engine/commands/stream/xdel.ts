@@ -1,6 +1,7 @@
 /** Implements XDEL, which deletes stream entries by ID. */
+import { KEY, oneKey, streamCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { checkIds, parseId } from './id-argument.ts';
 import { findStream } from './replies.ts';
@@ -26,20 +27,14 @@ function run(context: CommandContext): void {
   reply.integer(deleted);
 }
 
-export const xdel: CommandSpec = {
+export const xdel = streamCommand({
   name: 'xdel',
   arity: -3,
-  group: 'stream',
   since: '5.0.0',
   summary: 'Deletes the stream entries with the given IDs.',
   complexity: 'O(log(N)) per ID, N = blocks of the stream',
   flags: ['write', 'fast'],
-  categories: ['stream', 'write'],
-  keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'id', type: 'string', flags: ['multiple'] },
-  ],
+  keys: [oneKey(1, ['RW', 'delete'])],
+  arguments: [KEY, { name: 'id', type: 'string', flags: ['multiple'] }],
   run,
-};
+});

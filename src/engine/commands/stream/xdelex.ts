@@ -1,6 +1,7 @@
 /** Implements XDELEX, which deletes stream entries with a policy for those that consumer groups refer to. */
+import { KEY, oneKey, streamCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { DELETED, DELETION_ARGUMENTS, Deletion } from './deletion.ts';
 import { findStream } from './replies.ts';
 
@@ -26,18 +27,15 @@ function run(context: CommandContext): void {
   if (hasDeleted) raise(context, 'xdel');
 }
 
-export const xdelex: CommandSpec = {
+export const xdelex = streamCommand({
   name: 'xdelex',
   arity: -5,
-  group: 'stream',
   since: '8.2.0',
   summary:
     'Deletes stream entries, and keeps, removes or respects the references of consumer groups to them.',
   complexity: 'O(log(N) * G) per ID, N = entries, G = consumer groups',
   flags: ['write', 'fast'],
-  categories: ['stream', 'write'],
-  keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }, ...DELETION_ARGUMENTS],
+  keys: [oneKey(1, ['RW', 'delete'])],
+  arguments: [KEY, ...DELETION_ARGUMENTS],
   run,
-};
+});

@@ -1,7 +1,8 @@
 /** Implements XGROUP, which manages the consumer groups of a stream and their consumers. */
+import { KEY, oneKey, optionalToken, streamCommand } from '#engine/commands/define.ts';
 import { helpOf } from '#engine/commands/help.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { isCharacter, readId, readOpenId } from './id-argument.ts';
@@ -134,20 +135,17 @@ function runDeleteConsumer(context: CommandContext): void {
   reply.integer(pending);
 }
 
-const create: CommandSpec = {
+const create = streamCommand({
   name: 'create',
   arity: -5,
-  group: 'stream',
   since: '5.0.0',
   summary: 'Creates a consumer group that reads a stream after a given ID.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom'],
-  categories: ['stream', 'write'],
-  keys: [{ flags: ['RW', 'insert'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(2, ['RW', 'insert'])],
   formatLevel: 2,
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'group', type: 'string' },
     {
       name: 'id-selector',
@@ -157,7 +155,7 @@ const create: CommandSpec = {
         { name: 'new-id', type: 'pure-token', token: '$' },
       ],
     },
-    { name: 'mkstream', type: 'pure-token', token: 'MKSTREAM', flags: ['optional'] },
+    optionalToken('MKSTREAM'),
     {
       name: 'entriesread',
       type: 'integer',
@@ -167,77 +165,54 @@ const create: CommandSpec = {
     },
   ],
   run: runCreate,
-};
+});
 
-const createConsumer: CommandSpec = {
+const createConsumer = streamCommand({
   name: 'createconsumer',
   arity: 5,
-  group: 'stream',
   since: '6.2.0',
   summary: 'Adds a consumer to a consumer group.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom'],
-  categories: ['stream', 'write'],
-  keys: [{ flags: ['RW', 'insert'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'group', type: 'string' },
-    { name: 'consumer', type: 'string' },
-  ],
+  keys: [oneKey(2, ['RW', 'insert'])],
+  arguments: [KEY, { name: 'group', type: 'string' }, { name: 'consumer', type: 'string' }],
   run: runCreateConsumer,
-};
+});
 
-const deleteConsumer: CommandSpec = {
+const deleteConsumer = streamCommand({
   name: 'delconsumer',
   arity: 5,
-  group: 'stream',
   since: '5.0.0',
   summary: 'Removes a consumer from a group and discards its pending list.',
   complexity: 'O(N*log(M)), N = pending entries of the consumer, M = pending entries of the group',
   flags: ['write'],
-  categories: ['stream', 'write'],
-  keys: [{ flags: ['RW', 'delete'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'group', type: 'string' },
-    { name: 'consumer', type: 'string' },
-  ],
+  keys: [oneKey(2, ['RW', 'delete'])],
+  arguments: [KEY, { name: 'group', type: 'string' }, { name: 'consumer', type: 'string' }],
   run: runDeleteConsumer,
-};
+});
 
-const destroy: CommandSpec = {
+const destroy = streamCommand({
   name: 'destroy',
   arity: 4,
-  group: 'stream',
   since: '5.0.0',
   summary: 'Deletes a consumer group and its pending list.',
   complexity: 'O(N), N = pending entries',
   flags: ['write'],
-  categories: ['stream', 'write'],
-  keys: [{ flags: ['RW', 'delete'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'group', type: 'string' },
-  ],
+  keys: [oneKey(2, ['RW', 'delete'])],
+  arguments: [KEY, { name: 'group', type: 'string' }],
   run: runDestroy,
-};
+});
 
-const setId: CommandSpec = {
+const setId = streamCommand({
   name: 'setid',
   arity: -5,
-  group: 'stream',
   since: '5.0.0',
   summary: 'Sets the ID after which a consumer group continues reading.',
   complexity: 'O(1)',
   flags: ['write'],
-  categories: ['stream', 'write'],
-  keys: [{ flags: ['RW', 'update'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(2, ['RW', 'update'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'group', type: 'string' },
     {
       name: 'id-selector',
@@ -256,7 +231,7 @@ const setId: CommandSpec = {
     },
   ],
   run: runSetId,
-};
+});
 
 const help = helpOf({
   container: 'xgroup',
@@ -281,10 +256,9 @@ const help = helpOf({
   ],
 });
 
-export const xgroup: CommandSpec = {
+export const xgroup = streamCommand({
   name: 'xgroup',
   arity: -2,
-  group: 'stream',
   since: '5.0.0',
   summary: "Groups the subcommands that manage a stream's consumer groups.",
   complexity: 'varies by subcommand',
@@ -293,4 +267,4 @@ export const xgroup: CommandSpec = {
   keys: [],
   scope: 'none',
   subcommands: [create, createConsumer, deleteConsumer, destroy, help, setId],
-};
+});

@@ -1,6 +1,7 @@
 /** Implements XINFO, which reports the state of a stream, its consumer groups and their consumers. */
+import { KEY, oneKey, pureToken, streamCommand } from '#engine/commands/define.ts';
 import { helpOf } from '#engine/commands/help.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { HIGHEST, LOWEST } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { replyId } from './id-argument.ts';
@@ -180,66 +181,54 @@ function runConsumers(context: CommandContext): void {
   }
 }
 
-const consumers: CommandSpec = {
+const consumers = streamCommand({
   name: 'consumers',
   arity: 4,
-  group: 'stream',
   since: '5.0.0',
   summary: 'Lists the consumers of a group with their pending counts and idle times.',
   complexity: 'O(N), N = consumers',
   flags: ['readonly'],
-  categories: ['read', 'stream'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'group', type: 'string' },
-  ],
+  keys: [oneKey(2, ['RO', 'access'])],
+  arguments: [KEY, { name: 'group', type: 'string' }],
   tips: ['nondeterministic_output'],
   run: runConsumers,
-};
+});
 
-const groups: CommandSpec = {
+const groups = streamCommand({
   name: 'groups',
   arity: 3,
-  group: 'stream',
   since: '5.0.0',
   summary: 'Lists the consumer groups of a stream with their progress.',
   complexity: 'O(N), N = groups',
   flags: ['readonly'],
-  categories: ['read', 'stream'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(2, ['RO', 'access'])],
+  arguments: [KEY],
   run: runGroups,
-};
+});
 
-const stream: CommandSpec = {
+const stream = streamCommand({
   name: 'stream',
   arity: -3,
-  group: 'stream',
   since: '5.0.0',
   summary:
     'Returns the counters of a stream, and with FULL also its entries, groups and pending entries.',
   complexity: 'O(1); with FULL O(N), N = items returned',
   flags: ['readonly'],
-  categories: ['read', 'stream'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 2 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(2, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     {
       name: 'full-block',
       type: 'block',
       flags: ['optional'],
       arguments: [
-        { name: 'full', type: 'pure-token', token: 'FULL' },
+        pureToken('FULL'),
         { name: 'count', type: 'integer', token: 'COUNT', flags: ['optional'] },
       ],
     },
   ],
   run: runStream,
-};
+});
 
 const help = helpOf({
   container: 'xinfo',
@@ -256,10 +245,9 @@ const help = helpOf({
   ],
 });
 
-export const xinfo: CommandSpec = {
+export const xinfo = streamCommand({
   name: 'xinfo',
   arity: -2,
-  group: 'stream',
   since: '5.0.0',
   summary: 'Groups the subcommands that inspect a stream and its consumer groups.',
   complexity: 'varies by subcommand',
@@ -268,4 +256,4 @@ export const xinfo: CommandSpec = {
   keys: [],
   scope: 'none',
   subcommands: [consumers, groups, help, stream],
-};
+});

@@ -1,5 +1,6 @@
 /** Implements XLEN, which counts the entries of a stream. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, streamCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findStream } from './replies.ts';
 
 function run(context: CommandContext): void {
@@ -8,17 +9,14 @@ function run(context: CommandContext): void {
     context.reply.integer(found === 'found' ? context.keyspace.streams.length : 0);
 }
 
-export const xlen: CommandSpec = {
+export const xlen = streamCommand({
   name: 'xlen',
   arity: 2,
-  group: 'stream',
   since: '5.0.0',
   summary: 'Counts the entries of a stream.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
-  categories: ['read', 'stream'],
-  keys: [{ flags: ['RO'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(1, ['RO'])],
+  arguments: [KEY],
   run,
-};
+});

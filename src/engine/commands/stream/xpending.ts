@@ -1,5 +1,6 @@
 /** Implements XPENDING, which reports the entries that were delivered to a consumer group but not acknowledged. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, streamCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { LOWEST, StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { readRangeEnd, readRangeStart, replyId } from './id-argument.ts';
@@ -108,20 +109,17 @@ function replyPending(
   reply.endArray(at, count);
 }
 
-export const xpending: CommandSpec = {
+export const xpending = streamCommand({
   name: 'xpending',
   arity: -3,
-  group: 'stream',
   since: '5.0.0',
   summary: 'Reports the entries that were delivered to a consumer group but not acknowledged.',
   complexity:
     'O(log(N) + M), N = pending entries, M = entries scanned; the summary form is O(consumers)',
   flags: ['readonly'],
-  categories: ['read', 'stream'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RO', 'access'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'group', type: 'string' },
     {
       name: 'filters',
@@ -144,4 +142,4 @@ export const xpending: CommandSpec = {
   ],
   tips: ['nondeterministic_output'],
   run,
-};
+});

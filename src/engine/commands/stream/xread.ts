@@ -1,5 +1,6 @@
 /** Implements XREAD, which returns the entries of streams after given IDs and can block until one arrives. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { defineCommand, KEYS, streamCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { firstStreamKey } from './read-options.ts';
 import { readStreams } from './stream-reader.ts';
 
@@ -7,16 +8,14 @@ function run(context: CommandContext): void {
   readStreams(context, 'xread');
 }
 
-export const xread: CommandSpec = {
+export const xread = streamCommand({
   name: 'xread',
   arity: -4,
-  group: 'stream',
   since: '5.0.0',
   summary:
     'Returns the entries of streams after the given IDs, optionally blocking until one arrives.',
   complexity: 'O(log(N) + M) per stream, N = blocks of the stream, M = entries returned',
   flags: ['readonly', 'blocking'],
-  categories: ['read', 'stream'],
   keys: [
     {
       flags: ['RO', 'access'],
@@ -24,7 +23,6 @@ export const xread: CommandSpec = {
       find: { last: -1, step: 1, limit: 2 },
     },
   ],
-  scope: 'keys',
   arguments: [
     { name: 'count', type: 'integer', token: 'COUNT', flags: ['optional'] },
     { name: 'milliseconds', type: 'integer', token: 'BLOCK', flags: ['optional'] },
@@ -32,18 +30,15 @@ export const xread: CommandSpec = {
       name: 'streams',
       type: 'block',
       token: 'STREAMS',
-      arguments: [
-        { name: 'key', type: 'key', keySpecIndex: 0, flags: ['multiple'] },
-        { name: 'id', type: 'string', flags: ['multiple'] },
-      ],
+      arguments: [KEYS, { name: 'id', type: 'string', flags: ['multiple'] }],
     },
   ],
   run,
-};
+});
 
 /** The variant that accepts the ID `+`, which Redis 7.4 added. */
-export const xreadWithLastEntry: CommandSpec = {
+export const xreadWithLastEntry = defineCommand({
   ...xread,
   summary: `${xread.summary} The ID \`+\` selects the last entry.`,
   run: (context) => readStreams(context, 'xread with +'),
-};
+});

@@ -1,5 +1,6 @@
 /** Implements XREADGROUP, which delivers stream entries to a consumer of a group and can block until one arrives. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEYS, optionalToken, streamCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { firstStreamKey } from './read-options.ts';
 import { readStreams } from './stream-reader.ts';
 
@@ -7,17 +8,15 @@ function run(context: CommandContext): void {
   readStreams(context, 'xreadgroup');
 }
 
-export const xreadgroup: CommandSpec = {
+export const xreadgroup = streamCommand({
   name: 'xreadgroup',
   arity: -7,
-  group: 'stream',
   since: '5.0.0',
   summary:
     "Delivers new entries, or the consumer's pending entries, to a consumer of a group, optionally blocking until one arrives.",
   complexity:
     'O(log(N) + M*log(P)) per stream, N = blocks of the stream, M = entries returned, P = pending entries',
   flags: ['write', 'blocking'],
-  categories: ['stream', 'write'],
   keys: [
     {
       flags: ['RO', 'access'],
@@ -25,7 +24,6 @@ export const xreadgroup: CommandSpec = {
       find: { last: -1, step: 1, limit: 2 },
     },
   ],
-  scope: 'keys',
   arguments: [
     {
       name: 'group-block',
@@ -38,16 +36,13 @@ export const xreadgroup: CommandSpec = {
     },
     { name: 'count', type: 'integer', token: 'COUNT', flags: ['optional'] },
     { name: 'milliseconds', type: 'integer', token: 'BLOCK', flags: ['optional'] },
-    { name: 'noack', type: 'pure-token', token: 'NOACK', flags: ['optional'] },
+    optionalToken('NOACK'),
     {
       name: 'streams',
       type: 'block',
       token: 'STREAMS',
-      arguments: [
-        { name: 'key', type: 'key', keySpecIndex: 0, flags: ['multiple'] },
-        { name: 'id', type: 'string', flags: ['multiple'] },
-      ],
+      arguments: [KEYS, { name: 'id', type: 'string', flags: ['multiple'] }],
     },
   ],
   run,
-};
+});

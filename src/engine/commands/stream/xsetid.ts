@@ -1,6 +1,7 @@
 /** Implements XSETID, which sets a stream's last ID, its count of added entries and its highest deleted ID. */
+import { KEY, oneKey, streamCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { HIGHEST, StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { readId } from './id-argument.ts';
@@ -67,19 +68,16 @@ function findConflict({ keyspace }: CommandContext, entriesAdded: number): strin
   return entriesAdded >= 0 && entriesAdded < streams.length ? ERRORS.entriesAddedBelowLength : '';
 }
 
-export const xsetid: CommandSpec = {
+export const xsetid = streamCommand({
   name: 'xsetid',
   arity: -3,
-  group: 'stream',
   since: '5.0.0',
   summary: 'Sets the last ID and counters of a stream, for tools that copy streams.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['stream', 'write'],
-  keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
+  keys: [oneKey(1, ['RW', 'update'])],
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'last-id', type: 'string' },
     {
       name: 'entries-added',
@@ -97,4 +95,4 @@ export const xsetid: CommandSpec = {
     },
   ],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements XTRIM, which removes the oldest entries of a stream. */
+import { KEY, oneKey, streamCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findStream } from './replies.ts';
 import { TRIM_ARGUMENTS, Trimming } from './trimming.ts';
 
@@ -15,21 +16,15 @@ function run(context: CommandContext): void {
   context.reply.integer(count);
 }
 
-export const xtrim: CommandSpec = {
+export const xtrim = streamCommand({
   name: 'xtrim',
   arity: -4,
-  group: 'stream',
   since: '5.0.0',
   summary: 'Removes the oldest entries of a stream, down to a maximum length or a minimum ID.',
   complexity: 'O(N), N = entries removed',
   flags: ['write'],
-  categories: ['stream', 'write'],
-  keys: [{ flags: ['RW', 'delete'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'trim', type: 'block', arguments: TRIM_ARGUMENTS },
-  ],
+  keys: [oneKey(1, ['RW', 'delete'])],
+  arguments: [KEY, { name: 'trim', type: 'block', arguments: TRIM_ARGUMENTS }],
   tips: ['nondeterministic_output'],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements APPEND, which adds bytes to the end of a string. */
+import { KEY, oneKey, stringCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findString, setToArgument } from './find-string.ts';
 import { sizeAllowed } from './size-limit.ts';
 
@@ -25,20 +26,14 @@ function run(context: CommandContext): void {
   raise(context, 'append');
 }
 
-export const append: CommandSpec = {
+export const append = stringCommand({
   name: 'append',
   arity: 3,
-  group: 'string',
   since: '2.0.0',
   summary: 'Adds bytes to the end of a string and returns the new length.',
   complexity: 'O(N), N = bytes added',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['string', 'write'],
-  keys: [{ flags: ['RW', 'insert'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'value', type: 'string' },
-  ],
+  keys: [oneKey(1, ['RW', 'insert'])],
+  arguments: [KEY, { name: 'value', type: 'string' }],
   run,
-};
+});

@@ -1,28 +1,20 @@
 /** Implements DECR, which subtracts 1 from the integer stored at a key. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, stringCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { increment } from './increment.ts';
 
 function run(context: CommandContext): void {
   increment(context, -1);
 }
 
-export const decr: CommandSpec = {
+export const decr = stringCommand({
   name: 'decr',
   arity: 2,
-  group: 'string',
   since: '1.0.0',
   summary: 'Subtracts 1 from the integer stored at a key; a missing key counts as 0.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['string', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'update'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-  ],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(1, ['RW', 'access', 'update'])],
+  arguments: [KEY],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements DECRBY, which subtracts an amount from the integer stored at a key. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, stringCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { INT64_MIN } from '#protocol/resp/number.ts';
 import { increment } from './increment.ts';
@@ -12,26 +13,14 @@ function run(context: CommandContext): void {
   else increment(context, -by);
 }
 
-export const decrby: CommandSpec = {
+export const decrby = stringCommand({
   name: 'decrby',
   arity: 3,
-  group: 'string',
   since: '1.0.0',
   summary: 'Subtracts an amount from the integer stored at a key; a missing key counts as 0.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['string', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'update'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-  ],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'decrement', type: 'integer' },
-  ],
+  keys: [oneKey(1, ['RW', 'access', 'update'])],
+  arguments: [KEY, { name: 'decrement', type: 'integer' }],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements DELEX, which deletes a key, optionally only if its string meets a condition. */
+import { KEY, stringCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec, KeyFlag } from '#engine/commands/spec.ts';
+import type { CommandContext, KeyFlag } from '#engine/commands/spec.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { meetsCondition, VALUE_CONDITION_ARGUMENTS, valueConditionAt } from './value-condition.ts';
@@ -36,15 +37,13 @@ function keyFlags(args: Arguments): readonly KeyFlag[] {
   return args.count > 2 && valueConditionAt(args, 2) !== null ? COMPARED_AND_DELETED : DELETED;
 }
 
-export const delex: CommandSpec = {
+export const delex = stringCommand({
   name: 'delex',
   arity: -2,
-  group: 'string',
   since: '8.4.0',
   summary: 'Deletes a key, optionally only if its string has or lacks a given value or digest.',
   complexity: 'O(N), N = bytes compared',
   flags: ['write', 'fast'],
-  categories: ['string', 'write'],
   keys: [
     {
       flags: ['RW', 'delete', 'variable_flags'],
@@ -53,10 +52,9 @@ export const delex: CommandSpec = {
       find: { last: 0, step: 1, limit: 0 },
     },
   ],
-  scope: 'keys',
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'condition', type: 'oneof', flags: ['optional'], arguments: VALUE_CONDITION_ARGUMENTS },
   ],
   run,
-};
+});

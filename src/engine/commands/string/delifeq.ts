@@ -1,6 +1,7 @@
 /** Implements DELIFEQ, which deletes a key if its string equals a given value. */
+import { KEY, oneKey, stringCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { equalsValue, findString } from './find-string.ts';
 
 function run(context: CommandContext): void {
@@ -16,26 +17,14 @@ function run(context: CommandContext): void {
   reply.integer(1);
 }
 
-export const delifeq: CommandSpec = {
+export const delifeq = stringCommand({
   name: 'delifeq',
   arity: 3,
-  group: 'string',
   since: '9.0.0',
   summary: 'Deletes a key if its string equals a given value, for example to release a lock.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
-  categories: ['string', 'write'],
-  keys: [
-    {
-      flags: ['RM', 'access', 'delete'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-  ],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'value', type: 'string' },
-  ],
+  keys: [oneKey(1, ['RM', 'access', 'delete'])],
+  arguments: [KEY, { name: 'value', type: 'string' }],
   run,
-};
+});

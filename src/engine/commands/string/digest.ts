@@ -1,5 +1,6 @@
 /** Implements DIGEST, which returns the hash of a string that SET and DELEX can compare. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, stringCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findString } from './find-string.ts';
 import { digestOfValue } from './value-condition.ts';
 
@@ -9,17 +10,14 @@ function run(context: CommandContext): void {
   else if (found === 'none') context.reply.null();
 }
 
-export const digest: CommandSpec = {
+export const digest = stringCommand({
   name: 'digest',
   arity: 2,
-  group: 'string',
   since: '8.4.0',
   summary: 'Returns the XXH3 hash of a string, for the conditions IFDEQ and IFDNE.',
   complexity: 'O(N), N = bytes of the string',
   flags: ['readonly', 'fast'],
-  categories: ['read', 'string'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements GET, which returns the string stored at a key. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, stringCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findString, replyValue } from './find-string.ts';
 
 function run(context: CommandContext): void {
@@ -8,17 +9,14 @@ function run(context: CommandContext): void {
   else if (found === 'none') context.reply.null();
 }
 
-export const get: CommandSpec = {
+export const get = stringCommand({
   name: 'get',
   arity: 2,
-  group: 'string',
   since: '1.0.0',
   summary: 'Returns the string stored at a key, or null if the key does not exist.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
-  categories: ['read', 'string'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY],
   run,
-};
+});

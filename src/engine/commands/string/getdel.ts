@@ -1,6 +1,7 @@
 /** Implements GETDEL, which returns the string stored at a key and deletes the key. */
+import { KEY, oneKey, stringCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findString, replyValue } from './find-string.ts';
 
 function run(context: CommandContext): void {
@@ -17,23 +18,14 @@ function run(context: CommandContext): void {
   raise(context, 'del');
 }
 
-export const getdel: CommandSpec = {
+export const getdel = stringCommand({
   name: 'getdel',
   arity: 2,
-  group: 'string',
   since: '6.2.0',
   summary: 'Returns the string stored at a key and deletes the key.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
-  categories: ['string', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'delete'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-  ],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(1, ['RW', 'access', 'delete'])],
+  arguments: [KEY],
   run,
-};
+});

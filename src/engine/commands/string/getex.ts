@@ -1,8 +1,9 @@
 /** Implements GETEX, which returns the string stored at a key and can change its expiry. */
+import { KEY, stringCommand } from '#engine/commands/define.ts';
 import { expirationArgument, readTime, TIME_FORMS } from '#engine/commands/expiry.ts';
 import { expireAt } from '#engine/commands/generic/change-expiry.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findString, replyValue } from './find-string.ts';
 import { readSetOptions, type SetOptions } from './set-options.ts';
@@ -35,15 +36,13 @@ function replyAndChangeExpiry(context: CommandContext, options: SetOptions): voi
   raise(context, 'persist');
 }
 
-export const getex: CommandSpec = {
+export const getex = stringCommand({
   name: 'getex',
   arity: -2,
-  group: 'string',
   since: '6.2.0',
   summary: 'Returns the string stored at a key and optionally sets or removes its expiry.',
   complexity: 'O(1)',
   flags: ['write', 'fast'],
-  categories: ['string', 'write'],
   keys: [
     {
       flags: ['RW', 'access', 'update'],
@@ -52,7 +51,6 @@ export const getex: CommandSpec = {
       notes: 'only the expiry is written',
     },
   ],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }, expirationArgument('PERSIST')],
+  arguments: [KEY, expirationArgument('PERSIST')],
   run,
-};
+});

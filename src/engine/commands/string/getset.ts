@@ -1,6 +1,7 @@
 /** Implements GETSET, which stores a string and returns the previous value. */
+import { KEY, oneKey, stringCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findString, replyValue, setToArgument } from './find-string.ts';
 
 function run(context: CommandContext): void {
@@ -13,27 +14,15 @@ function run(context: CommandContext): void {
   raise(context, 'set');
 }
 
-export const getset: CommandSpec = {
+export const getset = stringCommand({
   name: 'getset',
   arity: 3,
-  group: 'string',
   since: '1.0.0',
   deprecated: { since: '6.2.0', replacedBy: '`SET` with the `!GET` argument' },
   summary: 'Stores a string at a key and returns the previous value.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['string', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'update'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-  ],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'value', type: 'string' },
-  ],
+  keys: [oneKey(1, ['RW', 'access', 'update'])],
+  arguments: [KEY, { name: 'value', type: 'string' }],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements INCRBY, which adds an amount to the integer stored at a key. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, stringCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { increment } from './increment.ts';
 
@@ -9,26 +10,14 @@ function run(context: CommandContext): void {
   else increment(context, by);
 }
 
-export const incrby: CommandSpec = {
+export const incrby = stringCommand({
   name: 'incrby',
   arity: 3,
-  group: 'string',
   since: '1.0.0',
   summary: 'Adds an amount to the integer stored at a key; a missing key counts as 0.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['string', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'update'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-  ],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'increment', type: 'integer' },
-  ],
+  keys: [oneKey(1, ['RW', 'access', 'update'])],
+  arguments: [KEY, { name: 'increment', type: 'integer' }],
   run,
-};
+});

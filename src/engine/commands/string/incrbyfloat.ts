@@ -3,8 +3,9 @@
  * data/long-double.ts.
  */
 import { fromLatin1, latin1 } from '#base/bytes.ts';
+import { KEY, oneKey, stringCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import {
   addLongDouble,
   formatLongDouble,
@@ -40,26 +41,14 @@ function run(context: CommandContext): void {
   reply.bulk(text);
 }
 
-export const incrbyfloat: CommandSpec = {
+export const incrbyfloat = stringCommand({
   name: 'incrbyfloat',
   arity: 3,
-  group: 'string',
   since: '2.6.0',
   summary: 'Adds a floating-point amount to the number stored at a key; a missing key counts as 0.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['string', 'write'],
-  keys: [
-    {
-      flags: ['RW', 'access', 'update'],
-      begin: { index: 1 },
-      find: { last: 0, step: 1, limit: 0 },
-    },
-  ],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'increment', type: 'double' },
-  ],
+  keys: [oneKey(1, ['RW', 'access', 'update'])],
+  arguments: [KEY, { name: 'increment', type: 'double' }],
   run,
-};
+});

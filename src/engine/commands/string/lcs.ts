@@ -1,5 +1,6 @@
 /** Implements LCS, which finds the longest common subsequence of two strings. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { optionalToken, stringCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { MAX_STRING_BYTES } from './size-limit.ts';
 import {
@@ -98,24 +99,21 @@ function replyRuns(
   reply.integer(common.length);
 }
 
-export const lcs: CommandSpec = {
+export const lcs = stringCommand({
   name: 'lcs',
   arity: -3,
-  group: 'string',
   since: '7.0.0',
   summary: 'Returns the longest common subsequence of two strings, its length or its positions.',
   complexity: 'O(N*M), N and M = lengths of the strings',
   flags: ['readonly'],
-  categories: ['read', 'string'],
   keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 1, step: 1, limit: 0 } }],
-  scope: 'keys',
   arguments: [
     { name: 'key1', type: 'key', keySpecIndex: 0 },
     { name: 'key2', type: 'key', keySpecIndex: 0 },
-    { name: 'len', type: 'pure-token', token: 'LEN', flags: ['optional'] },
-    { name: 'idx', type: 'pure-token', token: 'IDX', flags: ['optional'] },
+    optionalToken('LEN'),
+    optionalToken('IDX'),
     { name: 'min-match-len', type: 'integer', token: 'MINMATCHLEN', flags: ['optional'] },
-    { name: 'withmatchlen', type: 'pure-token', token: 'WITHMATCHLEN', flags: ['optional'] },
+    optionalToken('WITHMATCHLEN'),
   ],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements MGET, which returns the strings stored at several keys. */
+import { KEYS, remainingKeys, stringCommand } from '#engine/commands/define.ts';
 import { countKeys } from '#engine/commands/each-key.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { replyValue } from './find-string.ts';
 
 function run(context: CommandContext): void {
@@ -16,19 +17,16 @@ function replyOne(context: CommandContext, i: number): boolean {
   return isString;
 }
 
-export const mget: CommandSpec = {
+export const mget = stringCommand({
   name: 'mget',
   arity: -2,
-  group: 'string',
   since: '1.0.0',
   summary:
     'Returns the strings stored at several keys, with null for each key that is missing or has another type.',
   complexity: 'O(N), N = keys',
   flags: ['readonly', 'fast'],
-  categories: ['read', 'string'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: -1, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0, flags: ['multiple'] }],
+  keys: [remainingKeys(1, ['RO', 'access'])],
+  arguments: [KEYS],
   tips: ['request_policy:multi_shard'],
   run,
-};
+});

@@ -1,7 +1,8 @@
 /** Implements MSET, which stores strings at several keys atomically. */
+import { KEY, stringCommand } from '#engine/commands/define.ts';
 import { countKeys } from '#engine/commands/each-key.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { setToArgument } from './find-string.ts';
 
@@ -22,28 +23,22 @@ export function setPair(context: CommandContext, i: number): true {
   return true;
 }
 
-export const mset: CommandSpec = {
+export const mset = stringCommand({
   name: 'mset',
   arity: -3,
-  group: 'string',
   since: '1.0.1',
   summary: 'Stores strings at several keys atomically.',
   complexity: 'O(N), N = keys',
   flags: ['write', 'denyoom'],
-  categories: ['string', 'write'],
   keys: [{ flags: ['OW', 'update'], begin: { index: 1 }, find: { last: -1, step: 2, limit: 0 } }],
-  scope: 'keys',
   arguments: [
     {
       name: 'data',
       type: 'block',
       flags: ['multiple'],
-      arguments: [
-        { name: 'key', type: 'key', keySpecIndex: 0 },
-        { name: 'value', type: 'string' },
-      ],
+      arguments: [KEY, { name: 'value', type: 'string' }],
     },
   ],
   tips: ['request_policy:multi_shard', 'response_policy:all_succeeded'],
   run,
-};
+});

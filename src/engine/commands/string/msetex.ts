@@ -1,7 +1,8 @@
 /** Implements MSETEX, which stores strings at several keys atomically, with an optional condition and expiry. */
+import { KEY, pureToken, stringCommand } from '#engine/commands/define.ts';
 import { expirationArgument, readTime, TIME_FORMS } from '#engine/commands/expiry.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { setToArgument } from './find-string.ts';
 import { readSetOptions } from './set-options.ts';
@@ -48,42 +49,33 @@ function exists({ args, keyspace }: CommandContext, i: number): boolean {
   return keyspace.find(args.bytes, args.start(i), args.end(i)) !== 'none';
 }
 
-export const msetex: CommandSpec = {
+export const msetex = stringCommand({
   name: 'msetex',
   arity: -4,
-  group: 'string',
   since: '8.4.0',
   summary:
     'Stores strings at several keys atomically, with an optional condition and one expiry for all of them.',
   complexity: 'O(N), N = keys',
   flags: ['write', 'denyoom', 'movablekeys'],
-  categories: ['string', 'write'],
   keys: [
     { flags: ['OW', 'update'], begin: { index: 1 }, find: { keyNumIndex: 0, first: 1, step: 2 } },
   ],
-  scope: 'keys',
   arguments: [
     { name: 'numkeys', type: 'integer' },
     {
       name: 'data',
       type: 'block',
       flags: ['multiple'],
-      arguments: [
-        { name: 'key', type: 'key', keySpecIndex: 0 },
-        { name: 'value', type: 'string' },
-      ],
+      arguments: [KEY, { name: 'value', type: 'string' }],
     },
     {
       name: 'condition',
       type: 'oneof',
       flags: ['optional'],
-      arguments: [
-        { name: 'nx', type: 'pure-token', token: 'NX' },
-        { name: 'xx', type: 'pure-token', token: 'XX' },
-      ],
+      arguments: [pureToken('NX'), pureToken('XX')],
     },
     expirationArgument('KEEPTTL'),
   ],
   tips: ['request_policy:multi_shard', 'response_policy:all_succeeded'],
   run,
-};
+});

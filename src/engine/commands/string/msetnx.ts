@@ -1,5 +1,6 @@
 /** Implements MSETNX, which stores strings at several keys if none of the keys exists. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, stringCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { setPair } from './mset.ts';
 
@@ -19,27 +20,21 @@ function run(context: CommandContext): void {
   reply.integer(1);
 }
 
-export const msetnx: CommandSpec = {
+export const msetnx = stringCommand({
   name: 'msetnx',
   arity: -3,
-  group: 'string',
   since: '1.0.1',
   summary: 'Stores strings at several keys atomically if none of the keys exists.',
   complexity: 'O(N), N = keys',
   flags: ['write', 'denyoom'],
-  categories: ['string', 'write'],
   keys: [{ flags: ['OW', 'insert'], begin: { index: 1 }, find: { last: -1, step: 2, limit: 0 } }],
-  scope: 'keys',
   arguments: [
     {
       name: 'data',
       type: 'block',
       flags: ['multiple'],
-      arguments: [
-        { name: 'key', type: 'key', keySpecIndex: 0 },
-        { name: 'value', type: 'string' },
-      ],
+      arguments: [KEY, { name: 'value', type: 'string' }],
     },
   ],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Defines the variant of SET that accepts IFEQ, from Valkey 8.1, and IFNE, IFDEQ and IFDNE, from Redis 8.4. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { defineCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { runSet, set } from './set.ts';
 import { VALUE_CONDITION_ARGUMENTS } from './value-condition.ts';
 
@@ -12,7 +13,7 @@ const COMPARISONS = VALUE_CONDITION_ARGUMENTS.map((argument) => ({
   since: argument.token === 'IFEQ' ? '8.1.0' : '8.4.0',
 }));
 
-export const setWithComparison: CommandSpec = {
+export const setWithComparison = defineCommand({
   ...set,
   arguments: (set.arguments ?? []).map((argument) =>
     argument.name === 'condition'
@@ -20,4 +21,4 @@ export const setWithComparison: CommandSpec = {
       : argument,
   ),
   run,
-};
+});

@@ -1,7 +1,8 @@
 /** Implements SET, which stores a string at a key, with optional conditions and expiry. */
+import { KEY, pureToken, stringCommand } from '#engine/commands/define.ts';
 import { readTime, TIME_FORMS } from '#engine/commands/expiry.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec, KeyFlag } from '#engine/commands/spec.ts';
+import type { CommandContext, KeyFlag } from '#engine/commands/spec.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findString, replyValue, setToArgument } from './find-string.ts';
@@ -76,16 +77,14 @@ function keyFlags(args: Arguments): readonly KeyFlag[] {
   return ['OW', 'update'];
 }
 
-export const set: CommandSpec = {
+export const set = stringCommand({
   name: 'set',
   arity: -3,
-  group: 'string',
   since: '1.0.0',
   summary:
     'Stores a string at a key, replacing a value of any type, with optional conditions and expiry.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom'],
-  categories: ['string', 'write'],
   keys: [
     {
       flags: ['RW', 'access', 'update', 'variable_flags'],
@@ -95,19 +94,15 @@ export const set: CommandSpec = {
       notes: 'read only if GET is given',
     },
   ],
-  scope: 'keys',
   arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
+    KEY,
     { name: 'value', type: 'string' },
     {
       name: 'condition',
       since: '2.6.12',
       type: 'oneof',
       flags: ['optional'],
-      arguments: [
-        { name: 'nx', type: 'pure-token', token: 'NX' },
-        { name: 'xx', type: 'pure-token', token: 'XX' },
-      ],
+      arguments: [pureToken('NX'), pureToken('XX')],
     },
     { name: 'get', since: '6.2.0', type: 'pure-token', token: 'GET', flags: ['optional'] },
     {
@@ -124,4 +119,4 @@ export const set: CommandSpec = {
     },
   ],
   run,
-};
+});

@@ -1,6 +1,7 @@
 /** Implements SETNX, which stores a string if the key does not exist. */
+import { KEY, oneKey, stringCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { setToArgument } from './find-string.ts';
 
 function run(context: CommandContext): void {
@@ -14,21 +15,15 @@ function run(context: CommandContext): void {
   reply.integer(1);
 }
 
-export const setnx: CommandSpec = {
+export const setnx = stringCommand({
   name: 'setnx',
   arity: 3,
-  group: 'string',
   since: '1.0.0',
   deprecated: { since: '2.6.12', replacedBy: '`SET` with the `NX` argument' },
   summary: 'Stores a string at a key if the key does not exist.',
   complexity: 'O(1)',
   flags: ['write', 'denyoom', 'fast'],
-  categories: ['string', 'write'],
-  keys: [{ flags: ['OW', 'insert'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'value', type: 'string' },
-  ],
+  keys: [oneKey(1, ['OW', 'insert'])],
+  arguments: [KEY, { name: 'value', type: 'string' }],
   run,
-};
+});

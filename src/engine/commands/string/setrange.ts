@@ -1,6 +1,7 @@
 /** Implements SETRANGE, which overwrites part of a string. */
+import { KEY, oneKey, stringCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findString } from './find-string.ts';
 import { sizeAllowed } from './size-limit.ts';
@@ -29,21 +30,14 @@ function run(context: CommandContext): void {
   raise(context, 'setrange');
 }
 
-export const setrange: CommandSpec = {
+export const setrange = stringCommand({
   name: 'setrange',
   arity: 4,
-  group: 'string',
   since: '2.2.0',
   summary: 'Overwrites a string starting at an offset, filling any gap with zero bytes.',
   complexity: 'O(N), N = bytes written, including any gap',
   flags: ['write', 'denyoom'],
-  categories: ['string', 'write'],
-  keys: [{ flags: ['RW', 'update'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'offset', type: 'integer' },
-    { name: 'value', type: 'string' },
-  ],
+  keys: [oneKey(1, ['RW', 'update'])],
+  arguments: [KEY, { name: 'offset', type: 'integer' }, { name: 'value', type: 'string' }],
   run,
-};
+});

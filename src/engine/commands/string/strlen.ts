@@ -1,5 +1,6 @@
 /** Implements STRLEN, which returns the length of a string. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, stringCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { findString } from './find-string.ts';
 
 function run(context: CommandContext): void {
@@ -9,17 +10,14 @@ function run(context: CommandContext): void {
   else if (found === 'none') reply.integer(0);
 }
 
-export const strlen: CommandSpec = {
+export const strlen = stringCommand({
   name: 'strlen',
   arity: 2,
-  group: 'string',
   since: '2.2.0',
   summary: 'Returns the length in bytes of the string stored at a key.',
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
-  categories: ['read', 'string'],
-  keys: [{ flags: ['RO'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0 }],
+  keys: [oneKey(1, ['RO'])],
+  arguments: [KEY],
   run,
-};
+});

@@ -1,25 +1,18 @@
 /** Implements SUBSTR, the old name of GETRANGE, which returns a byte range of a string. */
-import type { CommandSpec } from '#engine/commands/spec.ts';
+import { KEY, oneKey, stringCommand } from '#engine/commands/define.ts';
 import { replyRange } from './range.ts';
 
 const run = replyRange;
 
-export const substr: CommandSpec = {
+export const substr = stringCommand({
   name: 'substr',
   arity: 4,
-  group: 'string',
   since: '1.0.0',
   deprecated: { since: '2.0.0', replacedBy: '`GETRANGE`' },
   summary: 'Returns the bytes of a string between two offsets, like GETRANGE.',
   complexity: 'O(N), N = bytes returned',
   flags: ['readonly'],
-  categories: ['read', 'string'],
-  keys: [{ flags: ['RO', 'access'], begin: { index: 1 }, find: { last: 0, step: 1, limit: 0 } }],
-  scope: 'keys',
-  arguments: [
-    { name: 'key', type: 'key', keySpecIndex: 0 },
-    { name: 'start', type: 'integer' },
-    { name: 'end', type: 'integer' },
-  ],
+  keys: [oneKey(1, ['RO', 'access'])],
+  arguments: [KEY, { name: 'start', type: 'integer' }, { name: 'end', type: 'integer' }],
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements DISCARD, which drops the commands queued since MULTI and unwatches all keys. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { transactionCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run({ reply, session }: CommandContext): void {
@@ -11,17 +12,12 @@ function run({ reply, session }: CommandContext): void {
   reply.ok();
 }
 
-export const discard: CommandSpec = {
+export const discard = transactionCommand({
   name: 'discard',
   arity: 1,
-  group: 'transactions',
   since: '2.0.0',
   summary: 'Drops the commands queued since MULTI and unwatches all keys.',
   complexity: 'O(N), N = queued commands',
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
-  categories: ['transaction'],
-  keys: [],
-  scope: 'none',
-
   run,
-};
+});

@@ -2,7 +2,8 @@
  * Implements EXEC, which runs the commands queued since MULTI as one execution unit, so that their effects are applied
  * completely or not at all (rule W4 in docs/internals/write-path.md).
  */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { transactionCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run(context: CommandContext): void {
@@ -10,17 +11,13 @@ function run(context: CommandContext): void {
   else context.reply.error(ERRORS.execWithoutMulti);
 }
 
-export const exec: CommandSpec = {
+export const exec = transactionCommand({
   name: 'exec',
   arity: 1,
-  group: 'transactions',
   since: '1.2.0',
   summary: 'Runs the commands queued since MULTI atomically.',
   complexity: 'the sum of the queued commands',
   flags: ['noscript', 'loading', 'stale', 'skip_slowlog'],
-  categories: ['transaction'],
-  keys: [],
   scope: 'keys',
-
   run,
-};
+});

@@ -1,5 +1,6 @@
 /** Implements MULTI, which starts a transaction: the following commands are queued until EXEC. */
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import { transactionCommand } from '#engine/commands/define.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run({ reply, session }: CommandContext): void {
@@ -11,17 +12,12 @@ function run({ reply, session }: CommandContext): void {
   reply.ok();
 }
 
-export const multi: CommandSpec = {
+export const multi = transactionCommand({
   name: 'multi',
   arity: 1,
-  group: 'transactions',
   since: '1.2.0',
   summary: 'Begins a transaction, in which commands are queued until EXEC.',
   complexity: 'O(1)',
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
-  categories: ['transaction'],
-  keys: [],
-  scope: 'none',
-
   run,
-};
+});

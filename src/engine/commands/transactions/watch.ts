@@ -1,6 +1,7 @@
 /** Implements WATCH, which makes the next EXEC abort if one of the given keys changes first. */
+import { KEYS, remainingKeys, transactionCommand } from '#engine/commands/define.ts';
 import { mayHoldKeys } from '#engine/commands/memory-limits.ts';
-import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 function run(context: CommandContext): void {
@@ -14,17 +15,15 @@ function run(context: CommandContext): void {
   reply.ok();
 }
 
-export const watch: CommandSpec = {
+export const watch = transactionCommand({
   name: 'watch',
   arity: -2,
-  group: 'transactions',
   since: '2.2.0',
   summary: 'Makes the next EXEC abort if any of the given keys changes first.',
   complexity: 'O(1) per key',
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
-  categories: ['transaction'],
-  keys: [{ flags: ['RO'], begin: { index: 1 }, find: { last: -1, step: 1, limit: 0 } }],
+  keys: [remainingKeys(1, ['RO'])],
   scope: 'keys',
-  arguments: [{ name: 'key', type: 'key', keySpecIndex: 0, flags: ['multiple'] }],
+  arguments: [KEYS],
   run,
-};
+});
