@@ -98,6 +98,16 @@ export function countedKeys(index: number, flags: readonly KeyFlag[]): KeySpec {
 
 export const KEY: ArgumentDoc = { name: 'key', type: 'key', keySpecIndex: 0 };
 export const KEYS: ArgumentDoc = { ...KEY, flags: ['multiple'] };
+export const LIMIT_ARGUMENT: ArgumentDoc = {
+  name: 'limit',
+  type: 'block',
+  token: 'LIMIT',
+  flags: ['optional'],
+  arguments: [
+    { name: 'offset', type: 'integer' },
+    { name: 'count', type: 'integer' },
+  ],
+};
 
 /** An argument that is a fixed word, such as `NX`. */
 export function pureToken(token: string): ArgumentDoc {

@@ -1,6 +1,6 @@
 /**
- * Types for declaring commands. Each command or subcommand has one spec. Most commands have their own file, with their
- * tests in the same folder.
+ * Types for declaring commands. Each command or subcommand has one spec, which define.ts builds. A file has one command
+ * or a family of variants, and its tests are in the same folder.
  *
  * The server reads everything that it must know about a command without running it (arity, flags, ACL categories, key
  * positions, what the reply waits for, the COMMAND reply) from the spec. Shared code names individual commands only in

@@ -1,10 +1,10 @@
-/** Implements DEL, which deletes keys. UNLINK shares the implementation. */
+/** Implements DEL and UNLINK, which delete keys. In Holdfast they are identical. */
 import { genericCommand, KEYS, remainingKeys } from '#engine/commands/define.ts';
 import { countKeys } from '#engine/commands/each-key.ts';
 import { raise } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 
-export function deleteKeys(context: CommandContext): void {
+function deleteKeys(context: CommandContext): void {
   context.reply.integer(countKeys(context, 1, deleteOne));
 }
 
@@ -15,15 +15,28 @@ function deleteOne(context: CommandContext, i: number): boolean {
   return existed;
 }
 
-export const del = genericCommand({
-  name: 'del',
-  arity: -2,
-  since: '1.0.0',
-  summary: 'Deletes the given keys and returns how many existed.',
+const DELETES = {
   complexity: 'O(N), N = keys; large values are freed incrementally afterward',
-  flags: ['write'],
   keys: [remainingKeys(1, ['RM', 'delete'])],
   arguments: [KEYS],
   tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
   run: deleteKeys,
+} as const;
+
+export const del = genericCommand({
+  ...DELETES,
+  name: 'del',
+  arity: -2,
+  since: '1.0.0',
+  summary: 'Deletes the given keys and returns how many existed.',
+  flags: ['write'],
+});
+
+export const unlink = genericCommand({
+  ...DELETES,
+  name: 'unlink',
+  arity: -2,
+  since: '4.0.0',
+  summary: 'Deletes the given keys, exactly as DEL does.',
+  flags: ['write', 'fast'],
 });

@@ -6,7 +6,7 @@
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { compareBytes, latin1 } from '#base/bytes.ts';
-import { KEY, oneKey, pureToken } from '#engine/commands/define.ts';
+import { KEY, LIMIT_ARGUMENT, oneKey, pureToken } from '#engine/commands/define.ts';
 import { mayHoldKeys, mayStore } from '#engine/commands/memory-limits.ts';
 import { raiseStored } from '#engine/commands/notify.ts';
 import { mayReadAnyKey } from '#engine/commands/permissions.ts';
@@ -43,16 +43,7 @@ export const SORT_ARGUMENTS: readonly ArgumentDoc[] = [
     keySpecIndex: 1,
     flags: ['optional'],
   },
-  {
-    name: 'limit',
-    type: 'block',
-    token: 'LIMIT',
-    flags: ['optional'],
-    arguments: [
-      { name: 'offset', type: 'integer' },
-      { name: 'count', type: 'integer' },
-    ],
-  },
+  LIMIT_ARGUMENT,
   {
     name: 'get-pattern',
     displayText: 'pattern',

@@ -3,7 +3,7 @@ import { readKeysEnd, readPopCount } from '#engine/commands/pop-from-first.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findList, readEnd } from './find-list.ts';
-import { popRange } from './pop-elements.ts';
+import { popRange } from './pop.ts';
 
 export interface PopFirst {
   /** The keys are the arguments from `from` (inclusive) to `end` (exclusive). */

@@ -1,5 +1,11 @@
 /** Implements ZRANGESTORE, which copies a range of a sorted set to a destination key. */
-import { oneKey, optionalToken, pureToken, sortedSetCommand } from '#engine/commands/define.ts';
+import {
+  LIMIT_ARGUMENT,
+  oneKey,
+  optionalToken,
+  pureToken,
+  sortedSetCommand,
+} from '#engine/commands/define.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findSortedSet } from './find-sorted-set.ts';
@@ -55,16 +61,7 @@ export const zrangestore = sortedSetCommand({
       arguments: [pureToken('BYSCORE'), pureToken('BYLEX')],
     },
     optionalToken('REV'),
-    {
-      name: 'limit',
-      type: 'block',
-      token: 'LIMIT',
-      flags: ['optional'],
-      arguments: [
-        { name: 'offset', type: 'integer' },
-        { name: 'count', type: 'integer' },
-      ],
-    },
+    LIMIT_ARGUMENT,
   ],
   run,
 });

@@ -1,7 +1,7 @@
 /** Implements GETEX, which returns the string stored at a key and can change its expiry. */
 import { KEY, stringCommand } from '#engine/commands/define.ts';
 import { expirationArgument, readTime, TIME_FORMS } from '#engine/commands/expiry.ts';
-import { expireAt } from '#engine/commands/generic/change-expiry.ts';
+import { expireAt } from '#engine/commands/generic/expire.ts';
 import { raise } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';

@@ -1,4 +1,5 @@
-/** Pops elements from either end of a list, for LPOP, RPOP and LMPOP. */
+/** Implements LPOP and RPOP, which remove and return elements from one end of a list. */
+import { KEY, listCommand, oneKey } from '#engine/commands/define.ts';
 import { replyIsLost } from '#engine/commands/memory-limits.ts';
 import { raiseShrunk } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
@@ -6,7 +7,7 @@ import { ERRORS } from '#protocol/resp/errors.ts';
 import { findList, replyElements } from './find-list.ts';
 
 /** Pops one element, or the count in argument 2, from one end of the list. */
-export function popElements(context: CommandContext, atHead: boolean, command: string): void {
+function popElements(context: CommandContext, atHead: boolean, command: string): void {
   const { args, reply } = context;
   if (args.count === 2) {
     popElement(context, atHead);
@@ -66,3 +67,27 @@ export function popRange(
   else lists.removeRange(bytes, args.start(keyAt), args.end(keyAt), from, taken);
   raiseShrunk(context, atHead ? 'lpop' : 'rpop', keyAt);
 }
+
+const POPS = {
+  since: '1.0.0',
+  complexity: 'O(N), N = elements popped',
+  flags: ['write', 'fast'],
+  keys: [oneKey(1, ['RW', 'access', 'delete'])],
+  arguments: [KEY, { name: 'count', since: '6.2.0', type: 'integer', flags: ['optional'] }],
+} as const;
+
+export const lpop = listCommand({
+  ...POPS,
+  name: 'lpop',
+  arity: -2,
+  summary: 'Removes and returns elements from the head of a list.',
+  run: (context) => popElements(context, true, 'lpop'),
+});
+
+export const rpop = listCommand({
+  ...POPS,
+  name: 'rpop',
+  arity: -2,
+  summary: 'Removes and returns elements from the tail of a list.',
+  run: (context) => popElements(context, false, 'rpop'),
+});

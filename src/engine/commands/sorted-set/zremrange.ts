@@ -1,15 +1,16 @@
-/** Shared implementation of ZREMRANGEBYRANK, ZREMRANGEBYSCORE and ZREMRANGEBYLEX, which remove a range of members. */
+/** Implements ZREMRANGEBYRANK, ZREMRANGEBYSCORE and ZREMRANGEBYLEX, which remove a range of members. */
+import { KEY, oneKey, sortedSetCommand } from '#engine/commands/define.ts';
 import { raiseShrunk } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
-import type { KeyEvent } from '#storage/keyspace/key-events.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import type { Bounds } from './bounds.ts';
+import type { KeyEvent } from '#storage/keyspace/key-events.ts';
+import { type Bounds, MemberBounds, ScoreBounds } from './bounds.ts';
 import { findSortedSet, mayRemoveRanks } from './find-sorted-set.ts';
 
 /**
  * Parses `bounds` from arguments 2 and 3 and removes the members in range. `malformed` is the error for invalid bounds.
  */
-export function removeWithin(
+function removeWithin(
   context: CommandContext,
   bounds: Bounds,
   malformed: string,
@@ -40,7 +41,7 @@ export function removeWithin(
  * Removes the ranks from `first` to `beyond` (exclusive) from the most recently found sorted set and replies with the
  * count.
  */
-export function removeRanks(
+function removeRanks(
   context: CommandContext,
   first: number,
   beyond: number,
@@ -63,7 +64,7 @@ export function removeRanks(
 }
 
 /** Runs ZREMRANGEBYRANK. Arguments 2 and 3 are inclusive ranks; negative ranks count from the end. */
-export function removeByRank(context: CommandContext): void {
+function removeByRank(context: CommandContext): void {
   const { args, keyspace, reply } = context;
   let first = args.clampedInteger(2);
   let last = args.clampedInteger(3);
@@ -82,3 +83,43 @@ export function removeByRank(context: CommandContext): void {
   if (last < 0) last += size;
   removeRanks(context, first, Math.min(last, size - 1) + 1, 'zremrangebyrank');
 }
+
+const scoreBounds = new ScoreBounds();
+const memberBounds = new MemberBounds();
+
+const REMOVES_RANGE = {
+  complexity: 'O(M*log(N)), N = members, M = members removed',
+  flags: ['write'],
+  keys: [oneKey(1, ['RW', 'delete'])],
+} as const;
+
+export const zremrangebyrank = sortedSetCommand({
+  ...REMOVES_RANGE,
+  name: 'zremrangebyrank',
+  arity: 4,
+  since: '2.0.0',
+  summary: 'Removes the sorted-set members between two ranks.',
+  arguments: [KEY, { name: 'start', type: 'integer' }, { name: 'stop', type: 'integer' }],
+  run: removeByRank,
+});
+
+export const zremrangebyscore = sortedSetCommand({
+  ...REMOVES_RANGE,
+  name: 'zremrangebyscore',
+  arity: 4,
+  since: '1.2.0',
+  summary: 'Removes the sorted-set members whose scores are between two bounds.',
+  arguments: [KEY, { name: 'min', type: 'double' }, { name: 'max', type: 'double' }],
+  run: (context) => removeWithin(context, scoreBounds, ERRORS.boundNotFloat, 'zremrangebyscore'),
+});
+
+/** If the scores differ, it may remove only some of the members in the range. */
+export const zremrangebylex = sortedSetCommand({
+  ...REMOVES_RANGE,
+  name: 'zremrangebylex',
+  arity: 4,
+  since: '2.8.9',
+  summary: 'Removes the sorted-set members in a lexicographic range.',
+  arguments: [KEY, { name: 'min', type: 'string' }, { name: 'max', type: 'string' }],
+  run: (context) => removeWithin(context, memberBounds, ERRORS.boundNotMember, 'zremrangebylex'),
+});
