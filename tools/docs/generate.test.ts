@@ -9,6 +9,7 @@ import { renderAdminApi } from './admin-api.ts';
 import { PAGES, read } from './generate.ts';
 import { renderHelmValues, VALUES_FILE } from './helm-values.ts';
 import { describePattern } from './patterns.ts';
+import { pagePathOf } from './resources.ts';
 
 /** Returns the cells of all table rows, with their pipes unescaped. */
 function rowsIn(markdown: string): string[][] {
@@ -59,23 +60,22 @@ describe('custom resources', () => {
     ]);
   }
 
-  const markdown = read('docs/reference/resources.md');
-
   test.each(Object.values(KINDS))('every field in the CRD of $kind is listed', (definition) => {
     const crd = parse(read(`crds/holdfast.dev_${definition.plural}.yaml`)) as Crd;
     const { properties = {} } = crd.spec.versions[0].schema.openAPIV3Schema;
     const paths = ['spec', 'status'].flatMap((part) => pathsIn(part, properties[part]));
-    const section = markdown.split(/^## /m).find((text) => text.startsWith(`${definition.kind}\n`));
-    const listed = namesIn(section ?? '').filter((name) => name !== 'metadata.name');
+    const markdown = read(`docs/reference/${pagePathOf(definition)}`);
+    const listed = namesIn(markdown).filter((name) => name !== 'metadata.name');
     expect(new Set(listed)).toEqual(new Set(paths));
   });
 
   test('a field shows its type, default, limits and immutability', () => {
+    const markdown = read('docs/reference/resources/memorycluster.md');
     const [field, rule] = rowsIn(markdown).filter(([name]) => name === '`spec.port`');
     expect(field.slice(1, 4)).toEqual([
       'integer',
       '`6379`',
-      '1024 to 65535; [changes are restricted](#memorycluster-immutable-fields)',
+      '1024 to 65535; [changes are restricted](#immutable-fields)',
     ]);
     expect(rule[1]).toBe('port cannot be changed');
   });

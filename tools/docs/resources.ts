@@ -5,14 +5,14 @@ import type { Fields, Node, Schema } from '#api/schema/schema.ts';
 import { code, escaped, linkTo, page, table, title } from './markdown.ts';
 import { describePattern } from './patterns.ts';
 
-const INTRODUCTION = `This page lists every field of the custom resources in \`${API_VERSION}\`. All of them are namespaced.
-You set \`spec\`, and the operator writes \`status\`.
+const INTRODUCTION = `The custom resources in \`${API_VERSION}\` are all namespaced. You set \`spec\`, and the operator
+writes \`status\`. The page of each kind lists all its fields.`;
 
-- \`[]\` in a path stands for each item of a list.
+const NOTATION = `- \`[]\` in a path stands for each item of a list.
 - A required field of an optional object is required only if you set the object.
 - A field without a default is unset unless you set it. Its description explains the behavior in that case.
 - A quantity is a Kubernetes quantity, such as \`500m\` or \`2Gi\`.
-- The API server enforces the limits and rules on this page. The operator checks further constraints, such as that a volume cannot
+- The API server enforces the limits and rules in the tables. The operator checks further constraints, such as that a volume cannot
   shrink, and reports them in the [\`Accepted\` condition](conditions.md#accepted).
 - [Member options](options.md) lists the names that \`spec.parameters\` accepts.`;
 
@@ -21,25 +21,30 @@ interface Field {
   readonly node: Node;
 }
 
-export function renderResources(): string {
-  const kinds = Object.values(KINDS);
-  const overview = kinds.map(({ kind, plural, shortName, description }) => [
-    linkTo(kind),
-    code(plural),
-    code(shortName),
-    escaped(description),
+/** Returns the path of a kind's page, relative to the index. */
+export function pagePathOf({ kind }: KindDefinition): string {
+  return `resources/${kind.toLowerCase()}.md`;
+}
+
+export function renderResourceIndex(): string {
+  const overview = Object.values(KINDS).map((definition) => [
+    `[${definition.kind}](${pagePathOf(definition)})`,
+    code(definition.plural),
+    code(definition.shortName),
+    escaped(definition.description),
   ]);
   return page([
     title('Custom resources', 'src/api'),
     INTRODUCTION,
     table(['Kind', 'Plural', 'Short name', 'Description'], overview),
-    ...kinds.flatMap(kindSections),
+    '## Reading the tables',
+    NOTATION,
   ]);
 }
 
-function kindSections(definition: KindDefinition): readonly string[] {
+export function renderKind(definition: KindDefinition): string {
   const { kind, description, spec, status, rootRules, updateRules = [], specRules } = definition;
-  const immutable = `${kind} immutable fields`;
+  const immutable = 'Immutable fields';
   const transitions = [
     ...specRules.filter((rule) => rule.checkTransition !== undefined),
     ...updateRules.map((rule) => ({ ...rule, field: rule.field.replace(/^spec\./, '') })),
@@ -55,24 +60,24 @@ function kindSections(definition: KindDefinition): readonly string[] {
     return [code(path), typeOf(node.schema), limits, escaped(node.description)];
   };
   const validations = specRules.filter((rule) => !transitions.includes(rule));
-  return [
-    `## ${kind}`,
+  return page([
+    title(kind, 'src/api'),
     escaped(description),
-    `### ${kind} spec`,
-    ...groupedTables(kind, fieldsBelow('spec', spec), specRow),
+    '[Custom resources](../resources.md#reading-the-tables) explains the notation, and lists the other kinds.',
+    '## Spec',
+    ...groupedTables(fieldsBelow('spec', spec), specRow),
     ...ruleSection(immutable, ruleRows('spec.', transitions)),
-    ...ruleSection(`${kind} validation rules`, [
+    ...ruleSection('Validation rules', [
       ...ruleRows('', rootRules),
       ...ruleRows('spec.', validations),
     ]),
-    `### ${kind} status`,
+    '## Status',
     table(['Field', 'Type', 'Limits', 'Description'], fieldsBelow('status', status).map(statusRow)),
-  ];
+  ]);
 }
 
 /** Returns one table for the simple fields of a spec, and a section for each field that has nested fields. */
 function groupedTables(
-  kind: string,
   fields: readonly Field[],
   row: (field: Field) => string[],
 ): readonly string[] {
@@ -82,7 +87,7 @@ function groupedTables(
   const nested = groups.filter(([, group]) => group.length > 1);
   return [
     table(header, simple.map(row)),
-    ...nested.flatMap(([path, group]) => [`#### ${kind} ${path}`, table(header, group.map(row))]),
+    ...nested.flatMap(([path, group]) => [`### ${path}`, table(header, group.map(row))]),
   ];
 }
 
@@ -96,7 +101,7 @@ function subjectOf({ field, message }: Rule<never>): string {
 }
 
 function ruleSection(heading: string, rows: readonly string[][]): readonly string[] {
-  return rows.length === 0 ? [] : [`### ${heading}`, table(['Field', 'Rule'], rows)];
+  return rows.length === 0 ? [] : [`## ${heading}`, table(['Field', 'Rule'], rows)];
 }
 
 /** Returns all fields nested in `node`, with each parent before its children. */
