@@ -44,14 +44,12 @@ function describeFault(
   address: string,
   { sentinel }: RedisSourceConfig,
 ): string {
-  switch (fault) {
-    case 'UnknownMaster':
-      return `the Sentinel ${address} does not monitor ${sentinel?.masterName}; check sentinel.masterName`;
-    case 'UnexpectedSentinel':
-      return `${address} is a Sentinel; set sentinel.masterName`;
-    case 'UnassignedSlots':
-      return `the cluster of ${address} has unassigned slots; assign all slots`;
-  }
+  const messages: Record<LayoutFault, string> = {
+    UnknownMaster: `the Sentinel ${address} does not monitor ${sentinel?.masterName}; check sentinel.masterName`,
+    UnexpectedSentinel: `${address} is a Sentinel; set sentinel.masterName`,
+    UnassignedSlots: `the cluster of ${address} has unassigned slots; assign all slots`,
+  };
+  return messages[fault];
 }
 
 export function commonSlots(left: Slots, right: Slots): Slots {
