@@ -15,7 +15,7 @@ import type {
 type Declaration<Defaulted extends keyof CommandSpec> = Omit<CommandSpec, 'group' | Defaulted> &
   Partial<Pick<CommandSpec, Defaulted>>;
 
-/** Every spec comes from this literal, so that all have one hidden class and the hot path reads them monomorphically. */
+/** Every spec comes from this literal, so the hot path reads objects of one hidden class. */
 export function defineCommand(spec: CommandSpec): CommandSpec {
   return {
     name: spec.name,
