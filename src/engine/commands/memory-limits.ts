@@ -1,7 +1,7 @@
 /**
  * The limits that keep one command within the member's memory budget (`#protocol/config/budget.ts`).
  *
- * The general check before a command runs (`#node/session/admission.ts`) detects only that `maxmemory` is already
+ * The general check before a command runs (`#node/session/admission`) detects only that `maxmemory` is already
  * reached. That is enough for most commands, because the size of their request bounds what they add. A command that can
  * create much more data than its request contains must call the checks in this file before it changes anything.
  */

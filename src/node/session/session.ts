@@ -22,7 +22,7 @@ import type { Arguments } from '#protocol/resp/arguments.ts';
 import type { RequestDecoder } from '#protocol/resp/decoder.ts';
 import { MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
-import { type AdmissionHost, admit, admitKnown } from './admission.ts';
+import { type AdmissionHost, admit, admitKnown } from './admission/client.ts';
 import { describeSession } from './connection/client-info.ts';
 import { connectionBytes, type MemoryShare, type MemoryUser } from './connection/client-memory.ts';
 import { ClientState, type ClientStateHost } from './connection/client-state.ts';
@@ -34,7 +34,7 @@ import type { ClientTracking } from './push/client-tracking.ts';
 import type { Monitors } from './push/monitors.ts';
 import type { Push } from './push/push-queue.ts';
 import type { Pushes } from './push/pushes.ts';
-import { endByError } from './rejections.ts';
+import { endByError } from './admission/rejections.ts';
 
 /** Everything that a session needs from its shard. */
 export type SessionHost = ClientStateHost &

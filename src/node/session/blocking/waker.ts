@@ -20,7 +20,7 @@ import type { ExecutionUnit } from '#node/session/execution-unit.ts';
 import type { Scheduler, ShardState, UnitBoundaries } from '#node/session/host.ts';
 import type { ClientTracking } from '#node/session/push/client-tracking.ts';
 import type { Pushes } from '#node/session/push/pushes.ts';
-import { denialOf } from '#node/session/rejections.ts';
+import { denialOf } from '#node/session/admission/rejections.ts';
 import type { Session } from '#node/session/session.ts';
 import { withStoredNames } from '#node/session/stored-names.ts';
 import { WaitQueues } from './wait-queues.ts';

@@ -30,10 +30,10 @@ import {
 } from '#node/session/checks.ts';
 import type { Router, ShardState } from '#node/session/host.ts';
 import type { Pushes } from '#node/session/push/pushes.ts';
-import { whyDenied } from '#node/session/rejections.ts';
+import { whyDenied } from '#node/session/admission/rejections.ts';
 import type { Session } from '#node/session/session.ts';
 import { keyBytesInEffects } from '#node/session/transaction.ts';
-import { hasBlockOption, isAfter72, refusalOfSize } from './call-checks.ts';
+import { hasBlockOption, isAfter72, refusalOfSize } from '#node/session/admission/script.ts';
 import { ScriptBudget } from './script-budget.ts';
 
 export interface ScriptHost

@@ -7,10 +7,10 @@ import type { CommandEntry } from '#engine/commands/command-index.ts';
 import { checkPermissions, type DeniedAt, describeDenial } from '#engine/commands/permissions.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS, PROTOCOL_ERRORS } from '#protocol/resp/errors.ts';
-import { errorCode, unknownCommand } from './checks.ts';
-import type { ClientState } from './connection/client-state.ts';
-import { LEAVES_AT_ONCE } from './connection/pending-replies.ts';
-import type { ShardState } from './host.ts';
+import { errorCode, unknownCommand } from '#node/session/checks.ts';
+import type { ClientState } from '#node/session/connection/client-state.ts';
+import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
+import type { ShardState } from '#node/session/host.ts';
 
 export type RejectionHost = Pick<ShardState, 'statistics' | 'users' | 'webRequestRefused'>;
 

@@ -4,8 +4,8 @@ import type { NodePort } from '#engine/commands/node-port.ts';
 import { SHA1_LENGTH } from '#engine/commands/scripting/scripts-port.ts';
 import { SCRIPT_FLAGS } from '#engine/lua/engine.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
-import type { ClientState } from './connection/client-state.ts';
-import type { ShardState } from './host.ts';
+import type { ClientState } from '#node/session/connection/client-state.ts';
+import type { ShardState } from '#node/session/host.ts';
 
 const NO_WRITES = 1 << SCRIPT_FLAGS.indexOf('no-writes');
 

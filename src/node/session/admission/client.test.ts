@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
 import { UserTable } from '#protocol/acl/users.ts';
-import { APP_USER, CLOSED_DEFAULT, OPEN_USER, slotOfText, TestHost } from './testing/host.ts';
+import { APP_USER, CLOSED_DEFAULT, OPEN_USER, slotOfText, TestHost } from '#node/session/testing/host.ts';
 
 test('admission checks the command name, the arity and the permissions, in that order', () => {
   const host = new TestHost([CLOSED_DEFAULT, APP_USER]);

@@ -16,10 +16,10 @@ import {
   slotOf,
   slotOfQueue,
   unknownSubcommand,
-} from './checks.ts';
-import type { ClientState } from './connection/client-state.ts';
-import { LEAVES_AT_ONCE } from './connection/pending-replies.ts';
-import type { Refusal, Router, ShardState } from './host.ts';
+} from '#node/session/checks.ts';
+import type { ClientState } from '#node/session/connection/client-state.ts';
+import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
+import type { Refusal, Router, ShardState } from '#node/session/host.ts';
 import { isThrottled } from './index-throttle.ts';
 import { isForThisMember } from './member-commands.ts';
 import { isHeldByPause } from './pausing.ts';
@@ -32,7 +32,7 @@ import {
   refuseUnknown,
   type RejectionHost,
 } from './rejections.ts';
-import { keyBytesInEffects } from './transaction.ts';
+import { keyBytesInEffects } from '#node/session/transaction.ts';
 
 /** A session whose command can be parked until the host lets it run. */
 interface Client extends ClientState {
