@@ -58,9 +58,9 @@ export const MIGRATION_MUTANTS: readonly Mutant[] = [
   ),
   mutant(
     'a snapshot omits the running migrations',
-    'src/node/shard/member.ts',
-    'return this.slotMigration.ledger.encode();',
-    'return new Uint8Array(0);',
+    'src/node/shard/snapshots/checkpoints.ts',
+    'migrations: slotMigration.ledger.encode(),',
+    'migrations: NO_PAYLOAD,',
   ),
   mutant(
     'FLUSHALL between prepared and the decision',

@@ -81,10 +81,10 @@ test('a target discards staged keys if the source is down for long, and resumes 
   for (const node of source.members) source.crash(node, true);
   cluster.pass(25_000);
   expect(coming()).toMatchObject([{ preparedMs: 0 }]);
-  expect(target.primary?.member?.holdsCheckpoint).toBe(true);
+  expect(target.primary?.member?.slotMigration.migrations.holdsCheckpoint).toBe(true);
   cluster.pass(10_000);
   expect(coming()).toEqual([]);
-  expect(target.primary?.member?.holdsCheckpoint).toBe(false);
+  expect(target.primary?.member?.slotMigration.migrations.holdsCheckpoint).toBe(false);
   expect(target.primary?.member?.keyspace.staged.size).toBe(0);
 
   for (const node of source.members) source.start(node);

@@ -140,7 +140,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'reply before commit',
     patches: [
       {
-        file: 'src/node/shard/clients/serving.ts',
+        file: 'src/node/shard/clients/reply-release.ts',
         find: 'const upTo = this.#member.batches.committedNumber;',
         replace: 'const upTo = this.#member.batches.openNumber;',
       },
@@ -206,7 +206,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a read answered after the lease',
     patches: [
       {
-        file: 'src/node/shard/clients/serving.ts',
+        file: 'src/node/shard/clients/reply-release.ts',
         find: "return this.#member.state === 'primary' ? this.#member.leaseHolds() : true;",
         replace: 'return true;',
       },
@@ -400,12 +400,12 @@ export const MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'src/node/shard/clients/serving.ts',
-        find: 'this.clientTracking.invalidateAll(committedNumber);',
+        find: 'this.#release.invalidateCaches();',
         replace: '',
       },
       {
-        file: 'src/node/shard/clients/serving.ts',
-        find: 'if (!knows && this.#knewChanges)\n      this.clientTracking.invalidateAll(this.#member.batches.committedNumber);',
+        file: 'src/node/shard/clients/reply-release.ts',
+        find: 'if (!knows && this.#knewChanges) this.invalidateCaches();',
         replace: '',
       },
     ],
@@ -441,7 +441,7 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'a push leaves before its commit',
     patches: [
       {
-        file: 'src/node/shard/clients/serving.ts',
+        file: 'src/node/shard/clients/reply-release.ts',
         find: 'const upTo = this.#mayRelease() ? this.#member.batches.committedNumber : LEAVES_AT_ONCE;',
         replace: 'const upTo = this.#member.batches.openNumber;',
       },

@@ -41,17 +41,22 @@ export interface LuaParts {
   collectGarbage(): void;
 }
 
+/**
+ * Writes are refused. The error is treated like a rejection by Redis' `processCommand`, so EXEC reports it as
+ * EXECABORT.
+ */
+export interface Denial {
+  readonly kind: 'denied';
+  readonly line: string;
+}
+
 /** The reason why a command cannot run on this member now. Hosts reuse these objects. */
 export type Refusal =
   /** Redis' `MOVED slot endpoint`; `endpoint` is `host:port` for the listener that accepted the client. */
   | { readonly kind: 'moved'; readonly endpoint: string }
   /** An error line without the leading `-` and the line ending, such as `CLUSTERDOWN …`. */
   | { readonly kind: 'error'; readonly line: string }
-  /**
-   * Writes are refused. The error is treated like a rejection by Redis' `processCommand`, so EXEC reports it as
-   * EXECABORT.
-   */
-  | { readonly kind: 'denied'; readonly line: string }
+  | Denial
   /**
    * No member can run the command now. The connection closes after the earlier replies, without a reply to this one.
    */
@@ -71,6 +76,33 @@ export interface SessionLimits extends Pick<CommandLimits, 'bulkBytes' | 'queryB
   readonly subscriptionBytes: number;
   /** A script is terminated if it runs this long at a point where it cannot be paused. */
   readonly scriptStallMs: number;
+}
+
+/** The resource that is too scarce for commands with the flag `denyoom`. */
+export type Shortage = 'disk' | 'memory';
+
+/** The part of a session that {@link WriteRules.admitWrite} updates. */
+export interface Writing {
+  acknowledges: boolean;
+}
+
+/** The questions that sessions ask the shard's write gate. */
+export interface WriteRules {
+  /** A paused script has its unit open. Nothing else may touch the keyspace, and the open batch must not close. */
+  readonly isLocked: boolean;
+  /** The mode of the current CLIENT PAUSE; null if there is none. */
+  readonly pauseMode: 'write' | 'all' | null;
+  /** Whether this change of the stored scripts may be logged now. */
+  allows(writer: 'scriptFlush' | 'scriptLoad'): boolean;
+  /** Returns null if the session may run a write command now. */
+  admitWrite(session: Writing): Denial | null;
+  /** Whether writes to this slot, or to all keys (-1), must wait for a slot migration. A script cannot wait. */
+  holdsWrites(slot: number): boolean;
+  /**
+   * Returns `disk` if the disks are at their reserve, and `memory` if `maxmemory` is reached and no key can be evicted.
+   * Call it only before a command that may need memory, because it evicts keys.
+   */
+  findShortage(): Shortage | null;
 }
 
 /** The shard's data, settings and counters. */
@@ -101,19 +133,9 @@ export interface ShardState {
    * `users.revision` is 0 (no settings yet), all commands do.
    */
   readonly loaded: boolean;
-  /**
-   * True if `maxmemory` is reached and no key can be evicted, or if the disk is at its soft limit. Commands with
-   * `denyoom` are then refused. Read it only before such a command, because reading it evicts keys.
-   */
-  readonly outOfMemory: boolean;
-  /** The disk is the cause of {@link outOfMemory}. This selects the error message. */
-  readonly diskFull: boolean;
+  readonly gate: WriteRules;
   /** A limit of rule W9 is reached: sessions stop consuming input until `Session.resume` is called. */
   readonly overloaded: boolean;
-  /** The mode of the current CLIENT PAUSE; null if there is none. */
-  readonly pauseMode: 'write' | 'all' | null;
-  /** This member is the primary, and no switchover or paused script delays writes. CLIENT PAUSE is ignored. */
-  readonly mayWriteNow: boolean;
   /** The highest format level that a command's effects may require. */
   readonly formatLevel: number;
   /** The number of the newest batch with effects, including the open batch if it is not empty. */
@@ -141,10 +163,6 @@ export interface Router<S> {
   routeToPrimary(session: S, entry: CommandEntry): Refusal | null;
   /** Whether this shard owns a slot that a command reached without naming it in its keys. */
   owns(slot: number): boolean;
-  /** Whether writes to this slot, or to all keys (-1), must wait for a slot migration. A script cannot wait. */
-  holdsWrites(slot: number): boolean;
-  /** Returns the error for a write by this connection's script, or null if the script may write. */
-  refusalOfWrite(session: S): string | null;
 }
 
 /** Keeps the effects of an execution unit in one batch. */
@@ -159,9 +177,8 @@ export interface UnitBoundaries {
    */
   endUnit(awaitedBatch: number): void;
   /**
-   * Reports that a long-running script was paused. While `runner.scripts.paused`, its unit stays open and nothing else
-   * may touch the keyspace. The host must call `runner.resumeScript` in each event-loop iteration until the script
-   * ends, and `runner.abandonScript` before a step-down.
+   * Reports that a long-running script was paused. The host must call `runner.resumeScript` in each event-loop
+   * iteration until the script ends, and `runner.abandonScript` before a step-down.
    */
   scriptPaused(): void;
   /**

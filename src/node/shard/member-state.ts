@@ -14,6 +14,7 @@ import type { EntryApplier } from './replication/entry-applier.ts';
 import type { Settings } from '#storage/feed/payload.ts';
 import type { Ownership } from './slots/ownership.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
+import type { WriteGate } from './write-gate.ts';
 
 export interface MemberState {
   readonly raft: Raft;
@@ -22,6 +23,7 @@ export interface MemberState {
   readonly keyspace: Keyspace;
   readonly vectors: VectorStore;
   readonly snapshots: Snapshots;
+  readonly gate: WriteGate;
   readonly ownership: Ownership;
   readonly users: UserTable;
   readonly settings: Settings | null;
@@ -50,6 +52,5 @@ export interface MemberState {
   reload(): number;
   leaseHolds(): boolean;
   shardTimeMs(): number;
-  deletesByItself(nowMs: number): boolean;
   expiresInMs(nowMs: number): number;
 }

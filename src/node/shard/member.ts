@@ -1,8 +1,8 @@
 /**
- * Implements a shard member without any I/O: Raft, the keyspace, sessions and the write path between them (rules W1 to
- * W10 in docs/internals/write-path.md). The server feeds it input, ticks and disk completions. It calls
- * {@link Member.turn} after client input and {@link Member.react} after peer or disk input. All output goes through the
- * interfaces in `ports.ts`.
+ * Implements a shard member without any I/O. It assembles Raft, the keyspace and the client-serving side, and runs the
+ * write path between them (rules W1 to W10 in docs/internals/write-path.md). The server feeds it input, ticks and disk
+ * completions. It calls {@link Member.turn} after client input and {@link Member.react} after peer or disk input. All
+ * output goes through the interfaces in `ports.ts`.
  *
  * One iteration: propose the open batch (the effects collected so far) if it is due → pass Raft's messages and entries
  * to peers and disk → apply committed entries → update the role → check the lease and send replies.
@@ -18,8 +18,8 @@ import type { UserTable } from '#protocol/acl/users.ts';
 import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { MembershipChange, MembershipRefusal } from '#node/raft/membership.ts';
 import { Raft, type Recovered } from '#node/raft/raft.ts';
-import { ERRORS } from '#protocol/resp/errors.ts';
 import { VectorStore } from '#engine/vectors/store.ts';
+import type { ClientSide } from './clients/client-side.ts';
 import { ServingHost } from './clients/serving.ts';
 import { type RefusedUser, usersOf } from './clients/users.ts';
 import { ClockGuard, clockToleranceMs } from './clock-guard.ts';
@@ -40,6 +40,7 @@ import {
   PEER_FRAME_SEARCH,
   PEER_FRAME_SNAPSHOT,
 } from './ports.ts';
+import { BatchCloser } from './replication/batch-closer.ts';
 import { Batches } from './replication/batches.ts';
 import { Convergence } from './replication/convergence.ts';
 import { EntryApplier, type EntryApplierEvents, durableLog } from './replication/entry-applier.ts';
@@ -59,6 +60,7 @@ import { SlotMigration } from './slots/migration.ts';
 import type { Ownership } from './slots/ownership.ts';
 import { Checkpoints } from './snapshots/checkpoints.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
+import type { WriteGate } from './write-gate.ts';
 
 /** The reason why a membership change was refused, or `Unknown` if its outcome is unknown. */
 export type ChangeRefusal = MembershipRefusal | 'StaleTerm' | 'Unknown';
@@ -70,7 +72,9 @@ export class Member implements MemberState {
   readonly keyspace: Keyspace;
   readonly vectors: VectorStore;
   readonly snapshots: Snapshots;
+  /** For the server's listeners and the admin API. The member itself uses only `#clients`. */
   readonly host: ServingHost;
+  readonly gate: WriteGate;
   readonly followingRequests: FollowingRequests;
   readonly role: Role;
   readonly lags: Lags;
@@ -97,6 +101,8 @@ export class Member implements MemberState {
   readonly #idleEntries = new IdleEntries(this);
   readonly #options: MemberOptions;
   readonly #ports: MemberPorts;
+  readonly #clients: ClientSide;
+  readonly #batchCloser: BatchCloser;
   readonly #returns: ReturnWatch;
   readonly #frames: RaftFrames;
   readonly #proposals = new Proposals();
@@ -106,8 +112,6 @@ export class Member implements MemberState {
   readonly #formatEntries: FormatEntries;
   readonly #heartbeat: HeartbeatWatch;
   readonly #lastIndexAtStart: number;
-  /** The local disk has made no progress for `diskStallMs`, as of the last tick. */
-  #diskIsStalled = false;
   /** Monotonic time of the last tick. */
   #tickedMs = 0;
 
@@ -138,6 +142,7 @@ export class Member implements MemberState {
     this.#expiry = new Expiry(this.keyspace, ports.clock);
     this.#lastIndexAtStart = recovered.lastIndex;
     this.batches = new Batches(limits.maxEntryBytes);
+    this.#batchCloser = new BatchCloser(this, ports.clock);
     this.lags = new Lags(this.batches, ports.clock);
     const keyspace = identity.kind === 'data' ? this.keyspace : null;
     this.slotMigration = new SlotMigration(this, options, ports, this.#proposals);
@@ -154,6 +159,7 @@ export class Member implements MemberState {
       applier,
       keyspace,
       identity,
+      limits,
       ports,
       ownership,
       formatNegotiation,
@@ -172,6 +178,8 @@ export class Member implements MemberState {
     );
     this.role = new Role(this, options, ports, this.#checkpoints);
     this.host = new ServingHost(this, options, ports);
+    this.#clients = this.host;
+    this.gate = this.host.gate;
     this.followingRequests = new FollowingRequests(this, this.host, () => ports.wake());
   }
 
@@ -187,7 +195,7 @@ export class Member implements MemberState {
     // already late at the previous tick counts.
     const unsyncedMs = this.#ports.disk.oldestUnsyncedMs(this.#tickedMs);
     const stalled = unsyncedMs > this.#options.limits.diskStallMs;
-    this.#diskIsStalled = stalled;
+    this.#batchCloser.diskIsStalled = stalled;
     this.#tickedMs = now;
     this.raft.setMayCampaign(!stalled && !this.generations.isOver);
     this.raft.setStandDelay(
@@ -196,35 +204,28 @@ export class Member implements MemberState {
     this.raft.tick(now);
     if (!this.#ports.peers.isUp(this.raft.leaderId)) this.raft.leaderIsDisconnected();
     this.role.switchOverIfUnfit(now, stalled);
-    if (this.deletesByItself(now)) {
+    if (this.gate.allows('deletion', now)) {
       this.keyspace.nowMs = this.shardTimeMs();
       if (this.activeExpire) {
-        this.#expiry.tick(this.host.settings.number('active-expire-effort'));
+        this.#expiry.tick(this.#clients.settings.number('active-expire-effort'));
       }
-      evictOver(this.keyspace, this.host.maxmemoryBytes, this.#ports.clock);
+      evictOver(this.keyspace, this.#clients.maxmemoryBytes, this.#ports.clock);
     }
     this.#formatEntries.tick(now);
     this.#checkpoints.tick(now);
     this.convergence.tick(now);
-    this.host.measure(now);
+    this.#clients.tick(now);
     this.#idleEntries.tick(now);
-    this.host.readers.tick(now);
     this.lags.tick(now, this.raft, this.#throttled);
-    this.host.lossBound?.check(now, this.applier.committedIndex, this.host.runner.scripts.paused);
+    this.gate.lossBound?.check(now, this.applier.committedIndex, this.gate.isLocked);
     this.hasCleanupWork = cleanUp(this.keyspace);
     this.turn();
   }
 
-  /** Whether this member may expire and evict keys now. */
-  deletesByItself(nowMs: number): boolean {
-    if (this.state !== 'primary' || this.parking || this.host.runner.scripts.paused) return false;
-    if (this.slotMigration.migrations.keepsKeys) return false;
-    return !this.host.pause.isOn(nowMs) && !this.host.following.mode.isFollowing;
-  }
-
   /** Returns the time until this member must expire the next key or field; Infinity for never. */
   expiresInMs(nowMs: number): number {
-    return this.deletesByItself(nowMs) ? this.keyspace.nextExpiryMs - this.shardTimeMs() : Infinity;
+    if (!this.gate.allows('deletion', nowMs)) return Infinity;
+    return this.keyspace.nextExpiryMs - this.shardTimeMs();
   }
 
   /** Handles a frame from an authenticated member. `bytes` is valid only during the call. */
@@ -232,13 +233,13 @@ export class Member implements MemberState {
     const now = this.#ports.clock.monotonicMs();
     if (frameType === PEER_FRAME_SNAPSHOT) this.snapshots.receive(fromMemberId, bytes, now);
     if (frameType === PEER_FRAME_COMPARE) this.checkpoint();
-    if (frameType === PEER_FRAME_SEARCH) this.host.search.receive(fromMemberId, bytes);
+    if (frameType === PEER_FRAME_SEARCH) this.#clients.receiveSearch(fromMemberId, bytes);
     if (frameType === PEER_FRAME_READERS) {
       this.raft.readersAt(fromMemberId, now + READERS_MS);
       this.#ports.wakeAtOnce();
     }
     if (frameType === PEER_FRAME_MESSAGE) {
-      this.host.relays.receive(bytes, this.host.publisher);
+      this.#clients.receiveMessage(bytes);
       this.#ports.wake();
       return;
     }
@@ -254,14 +255,14 @@ export class Member implements MemberState {
     if (message.from === this.raft.leaderId) this.leaderContactMs = now;
     const hasReturned =
       message.type === 'heartbeat-reply' && this.#returns.heartbeatAnswered(message.from, now);
-    if (message.type === 'append-reply' || hasReturned) this.host.blocked.hasProgress = true;
+    if (message.type === 'append-reply' || hasReturned) this.#clients.logAdvanced();
     this.#ports.wakeAtOnce();
   }
 
   /** The disk requests up to `seq` are durable. */
   persisted(seq: number): void {
     this.raft.persisted(seq, this.#ports.clock.monotonicMs());
-    this.host.blocked.hasProgress = true;
+    this.#clients.logAdvanced();
     this.#ports.wakeAtOnce();
   }
 
@@ -276,14 +277,14 @@ export class Member implements MemberState {
    */
   turn(): void {
     if (compactIfUrgent(this.keyspace, this.#ports.clock)) this.#ports.wake();
-    this.host.turnStarted();
-    this.raft.endDeferralIfDue(this.host.turnMs);
-    this.#closeBatchIfDue();
+    this.#clients.turnStarted();
+    this.raft.endDeferralIfDue(this.#clients.turnMs);
+    this.#batchCloser.closeIfDue();
     this.#advance();
     this.slotMigration.run();
-    this.#closeBatchIfDue();
+    this.#batchCloser.closeIfDue();
     this.#drainRaft();
-    this.host.turnEnded();
+    this.#clients.turnEnded();
     if (this.role.advanceSwitchover()) this.#drainRaft();
     if (this.snapshots.scanMore()) this.#ports.wake();
   }
@@ -299,9 +300,9 @@ export class Member implements MemberState {
     this.#drainRaft();
     // Notify replicas before replies are sent, so that a client that gets its reply finds its write on a replica.
     if (notified) this.#ports.peers.flush();
-    this.host.turnEnded();
+    this.#clients.turnEnded();
     if (this.role.advanceSwitchover()) this.#drainRaft();
-    if (this.#batchIsDue || this.host.parkedMayGo || this.host.search.isBusy) this.#ports.wake();
+    if (this.#batchCloser.isDue || this.#clients.needsTurn) this.#ports.wake();
   }
 
   #advance(): void {
@@ -427,12 +428,12 @@ export class Member implements MemberState {
     return { index: this.applier.appliedIndex, digest: this.keyspace.digest() };
   }
 
-  // CheckpointOwner
-
+  /** The member is the primary and runs commands. */
   get serves(): boolean {
     return this.state === 'primary' && !this.parking;
   }
 
+  /** The member has executed effects that are not committed. */
   get ahead(): boolean {
     const { batches, keyspace, role } = this;
     return batches.inFlightCount > 0 || keyspace.effects.length > 0 || role.keyspaceIsInvalid;
@@ -442,41 +443,13 @@ export class Member implements MemberState {
     return !this.#proposals.empty;
   }
 
-  get migrationState(): Uint8Array {
-    return this.slotMigration.ledger.encode();
-  }
-
-  get holdsCheckpoint(): boolean {
-    return this.slotMigration.migrations.holdsCheckpoint;
-  }
-
   /** A checkpoint is to be proposed as soon as that is possible. */
   get checkpointIsDue(): boolean {
     return this.#checkpoints.isDue;
   }
 
-  get checkpointBytes(): number {
-    const { snapshotLogBytes, snapshotLogPercent } = this.#options.limits;
-    const shareBytes = (this.keyspace.memoryBytes * snapshotLogPercent) / 100;
-    // A snapshot saves little during a migration: imported keys are no smaller than in the log, and others soon leave.
-    if (this.slotMigration.isMigrating) return snapshotLogBytes + 2 * shareBytes;
-    return Math.max(snapshotLogBytes, shareBytes);
-  }
-
-  get minCheckpointBytes(): number {
-    return this.#options.limits.snapshotLogBytes;
-  }
-
-  get checkpointRestMs(): number {
-    return (this.snapshots.lastTookMs * this.#options.limits.snapshotRestPercent) / 100;
-  }
-
-  get spaceIsShort(): boolean {
-    return this.#ports.disk.freeBytes < 2 * this.#options.limits.diskReserveBytes;
-  }
-
   closeBatch(): boolean {
-    if (this.keyspace.effects.length > 0) this.#closeBatch(this.#ports.clock.monotonicMs());
+    if (this.keyspace.effects.length > 0) this.#batchCloser.close();
     return this.keyspace.effects.length === 0;
   }
 
@@ -489,7 +462,7 @@ export class Member implements MemberState {
   /** Closes the open batch now, because it has grown large. */
   closeLargeBatch(): void {
     if (this.keyspace.effects.length < this.#options.limits.maxBatchBytes) return;
-    this.#closeBatch(this.#ports.clock.monotonicMs());
+    this.#batchCloser.close();
     this.#drainRaft();
   }
 
@@ -500,50 +473,16 @@ export class Member implements MemberState {
 
   /** Client input is throttled because too much data waits for its commit. */
   get #throttled(): boolean {
-    const { overloaded, lossBound } = this.host;
-    return overloaded || (lossBound?.isNear(this.#tickedMs) ?? false);
-  }
-
-  /** A batch stays open until the previous one is on the local disk or committed, whichever happens first. */
-  get #batchIsDue(): boolean {
-    const wanted = this.keyspace.effects.length > 0 || this.batches.awaited;
-    if (!wanted || this.host.runner.scripts.paused) return false;
-    const othersAreDone = this.batches.inFlightCount === 0 && !this.#diskIsStalled;
-    return (this.raft.unsyncedBytes === 0 || othersAreDone) && !this.#collects;
-  }
-
-  /** The open batch should keep collecting, because nothing waits for its commit, not even a reader on a replica. */
-  get #collects(): boolean {
-    const { lossBound, blocked, turnMs } = this.host;
-    if (!lossBound?.collects(turnMs, this.keyspace.effects.length)) return false;
-    if (this.followingRequests.hasPending) return false;
-    return !this.parking && !blocked.awaitsCopies && !this.raft.hasReaders(turnMs);
-  }
-
-  #closeBatchIfDue(): void {
-    if (this.#batchIsDue) this.#closeBatch(this.#ports.clock.monotonicMs());
-  }
-
-  #closeBatch(now: number): void {
-    // The unit of a paused script is still open.
-    if (this.state !== 'primary' || this.host.runner.scripts.paused) return;
-    const { effects } = this.keyspace;
-    const timeMs = this.shardTimeMs();
-    this.slotMigration.migrations.pass();
-    if (!this.batches.close(this.raft, effects, timeMs, now)) return;
-    this.slotMigration.migrations.batchClosed();
-    this.applier.shardTimeMs = timeMs;
-    this.keyspace.openBatch = this.batches.openNumber;
+    return this.#clients.overloaded || (this.gate.lossBound?.isNear(this.#tickedMs) ?? false);
   }
 
   /** Applies committed entries. Returns true if more remain than one iteration may apply. */
   #applySlices(): boolean {
-    const { scripts } = this.host.runner;
-    if (this.state !== 'primary' && scripts.paused) {
+    if (this.state !== 'primary' && this.gate.isLocked) {
       // A replica applies nothing during a script, which must not block an election or pile up entries.
       const backlogBytes = this.raft.cachedBytes - this.#options.raft.maxCachedBytes;
-      const backlog = backlogBytes > this.host.limits.writeBytes;
-      if (this.raft.role === 'leader' || backlog) scripts.end(ERRORS.scriptOutdated);
+      const backlog = backlogBytes > this.#clients.limits.writeBytes;
+      if (this.raft.role === 'leader' || backlog) this.#clients.endScript();
       return false;
     }
     let more = true;
@@ -578,7 +517,7 @@ export class Member implements MemberState {
       ownership: (slots) => {
         this.ownership.apply(slots);
         // Null means that the log is being replayed, which will set the slots again.
-        if (slots !== null) this.host.migrationWaiters.slotsLeft();
+        if (slots !== null) this.#clients.migrationWaiters.slotsLeft();
       },
       migrationState: (state) => {
         if (state === null) this.slotMigration.ledger.forget();
@@ -588,8 +527,8 @@ export class Member implements MemberState {
         const { ranges } = this.ownership;
         const shardTimeMs = this.slotMigration.ledger.apply(payload);
         this.slotMigration.migrations.active = true;
-        this.host.migrationWaiters.resumeAll();
-        if (ranges !== this.ownership.ranges) this.host.migrationWaiters.slotsLeft();
+        this.#clients.migrationWaiters.resumeAll();
+        if (ranges !== this.ownership.ranges) this.#clients.migrationWaiters.slotsLeft();
         return shardTimeMs;
       },
       migrationPiece: (payload) => this.slotMigration.ledger.applyPiece(payload),
@@ -632,11 +571,9 @@ export class Member implements MemberState {
     for (const { message } of refused) this.#ports.events.userRefused(message);
     this.users = table;
     this.refusedUsers = refused;
-    this.host.usersChanged();
-    this.host.settings.applyParameters(this.#options.parameters(settings.parameters));
-    this.logRetentionBytes = this.host.settings.number('log-retention-bytes');
+    this.#clients.settingsApplied(settings, this.#options.parameters(settings.parameters));
+    this.logRetentionBytes = this.#clients.settings.number('log-retention-bytes');
     this.applier.emptyEntryBytes = this.logRetentionBytes > 0 ? IDLE_ENTRY_DISK_BYTES : 0;
-    this.host.settingsChanged();
     this.#ports.events.settingsApplied(settings.revision);
   }
 }

@@ -10,7 +10,7 @@
  *   in docs/internals/write-path.md).
  */
 import { invariant } from '#base/invariant.ts';
-import type { ServingView } from './clients/serving-view.ts';
+import type { ClientSide } from './clients/client-side.ts';
 import type { MemberState } from './member-state.ts';
 import type { MemberOptions, MemberPorts, ServingState } from './options.ts';
 import {
@@ -23,12 +23,9 @@ import type { Checkpoints } from './snapshots/checkpoints.ts';
 interface RoleMember
   extends Pick<
     MemberState,
-    'ahead' | 'applier' | 'batches' | 'keyspace' | 'raft' | 'slotMigration' | 'snapshots'
+    'ahead' | 'applier' | 'batches' | 'gate' | 'keyspace' | 'raft' | 'slotMigration' | 'snapshots'
   > {
-  readonly host: Pick<
-    ServingView,
-    'othersHaveSpace' | 'readers' | 'steppedDown' | 'pendingReplies'
-  >;
+  readonly host: Pick<ClientSide, 'leaderChanged' | 'pendingReplies' | 'steppedDown'>;
 }
 
 export class Role {
@@ -138,11 +135,11 @@ export class Role {
 
   /** Transfers leadership away from a log member, or from a member whose disk is stalled or full. */
   switchOverIfUnfit(nowMs: number, diskStalled: boolean): void {
-    const { raft, host } = this.#member;
+    const { raft, gate } = this.#member;
     if (raft.role !== 'leader' || raft.transferring) return;
     const { identity, limits } = this.#options;
     const unfit = diskStalled || (identity.kind === 'log' && raft.ownTermCommitted);
-    const diskFull = this.state === 'primary' && host.othersHaveSpace;
+    const diskFull = this.state === 'primary' && gate.othersHaveSpace;
     if (unfit) this.#switchover.transferImmediately(nowMs);
     else this.#switchover.startIfDiskFull(diskFull, limits.diskReserveBytes, nowMs);
   }
@@ -156,7 +153,7 @@ export class Role {
     this.#lastLeader = raft.leaderId;
     this.#lastTerm = raft.term;
     this.#ports.events.leaderChanged(raft.term, raft.leaderId, raft.role);
-    host.readers.check(this.#ports.clock.monotonicMs());
+    host.leaderChanged();
   }
 
   #becomePrimary(): void {

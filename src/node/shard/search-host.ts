@@ -11,6 +11,20 @@ import type { MemberState } from './member-state.ts';
 import type { MemberOptions, MemberPorts } from './options.ts';
 import { PEER_FRAME_SEARCH } from './ports.ts';
 
+export type SearchMember = Pick<
+  MemberState,
+  | 'batches'
+  | 'keyspace'
+  | 'leaseHolds'
+  | 'ownership'
+  | 'raft'
+  | 'rebuilding'
+  | 'serves'
+  | 'slotMigration'
+  | 'state'
+  | 'vectors'
+>;
+
 /** Several results exist at a time, on the JavaScript heap, so each gets only a part of the limit on a reply. */
 const RESULT_SHARE = 1 / 3;
 const MAX_RESULT_BYTES = 128 * 1024 * 1024;
@@ -22,7 +36,7 @@ export class MemberSearchHost implements SearchHost {
   readonly clock: Clock;
   readonly waitsForCommit: boolean;
   readonly stepUnits: number | undefined;
-  readonly #member: MemberState;
+  readonly #member: SearchMember;
   readonly #serving: ServingView;
   readonly #ports: MemberPorts;
   readonly #map: SlotMap;
@@ -31,7 +45,7 @@ export class MemberSearchHost implements SearchHost {
   #coverage: Coverage | null = null;
 
   constructor(
-    member: MemberState,
+    member: SearchMember,
     serving: ServingView,
     options: MemberOptions,
     ports: MemberPorts,
@@ -90,9 +104,7 @@ export class MemberSearchHost implements SearchHost {
   }
 
   get mayWrite(): boolean {
-    const serving = this.#serving;
-    if (serving.formatLevel < CATALOG_LEVEL || serving.overloaded) return false;
-    return serving.mayWriteNow && serving.pauseMode === null && !serving.holdsWrites(-1);
+    return this.#serving.formatLevel >= CATALOG_LEVEL && this.#serving.gate.allows('indexCatalog');
   }
 
   get newestBatch(): number {

@@ -11,6 +11,7 @@ interface TickingMember
     MemberState,
     | 'applier'
     | 'expiresInMs'
+    | 'gate'
     | 'parking'
     | 'raft'
     | 'slotMigration'
@@ -18,7 +19,7 @@ interface TickingMember
     | 'state'
     | 'hasCleanupWork'
   > {
-  readonly host: Pick<ServingView, 'blocked' | 'pause' | 'runner' | 'pendingReplies' | 'search'>;
+  readonly host: Pick<ServingView, 'blocked' | 'pendingReplies' | 'search'>;
 }
 
 /** An idle member still ticks this many times per election timeout, to monitor its disk and clocks. */
@@ -54,8 +55,7 @@ export class TickInterval {
 
 /** Returns how long the member can go without a tick; 0 if it has work that ticks advance. */
 function restOf(member: TickingMember, nowMs: number): number {
-  const { raft, applier, host, snapshots, slotMigration } = member;
-  const { scripts } = host.runner;
+  const { raft, applier, gate, host, snapshots, slotMigration } = member;
   const isBusy =
     member.hasCleanupWork ||
     member.parking ||
@@ -64,8 +64,8 @@ function restOf(member: TickingMember, nowMs: number): number {
     applier.appliedIndex !== raft.lastIndex ||
     host.pendingReplies > 0 ||
     host.search.isBusy ||
-    scripts.paused ||
-    host.pause.isOn(nowMs) ||
+    gate.isLocked ||
+    gate.pause.isOn(nowMs) ||
     snapshots.making ||
     snapshots.fetching ||
     slotMigration.migrations.active ||

@@ -154,7 +154,9 @@ function checkChange(now: Running, key: Uint8Array): string | null {
   const access = now.spec.name === 'xreadgroup' ? KEY_READ : KEY_WRITE;
   if (!mayAccess(now, key, access)) return 'the user may write the key';
   const { host } = watcher?.memberOf(now.context.keyspace) ?? {};
-  return host?.holdsWrites(tableOf(key, 0, key.length)) ? 'no key changes in a held slot' : null;
+  return host?.gate.holdsWrites(tableOf(key, 0, key.length))
+    ? 'no key changes in a held slot'
+    : null;
 }
 
 function report(now: Running, key: Uint8Array, rule: string | null): void {

@@ -32,7 +32,7 @@ export const STATES: Readonly<Record<string, (member: Member) => boolean>> = {
   'swapped databases': ({ keyspace }) => keyspace.databaseMap.isStored,
   rollback: ({ keyspace }) => keyspace.rewinds > 0,
   snapshot: ({ snapshots }) => snapshots.scanning,
-  'writes held for a migration': ({ host }) => TAG_SLOTS.some((slot) => host.holdsWrites(slot)),
+  'writes held for a migration': ({ gate }) => TAG_SLOTS.some((slot) => gate.holdsWrites(slot)),
   'migrated slot': ({ ownership }) => ownership.ranges.some(({ epoch }) => epoch > 1),
   failover: ({ role }) => role.leaderChanges > 1,
 };
@@ -147,7 +147,7 @@ class Run implements Watcher {
     if (roll < 45) {
       this.#changeSettings(shard);
     } else if (roll < 72) {
-      member.host.pause.end();
+      member.gate.pause.end();
     } else if (roll < 85) {
       shard.ask(primary, () => member.checkpoint());
     } else if (roll < 93) {
@@ -193,7 +193,7 @@ class Run implements Watcher {
       invariant(different.size === 1, `${what} has the digest of the primary`);
     };
     this.#cluster.pass(3000);
-    shard.ready(SETTLE_MS).member?.host.pause.end();
+    shard.ready(SETTLE_MS).member?.gate.pause.end();
     const reply = ask(shard, shard.connect(shard.ready(SETTLE_MS)), 'DBSIZE');
     invariant(typeof reply === 'number', `the shard serves afterwards: ${JSON.stringify(reply)}`);
     compare('a replica');

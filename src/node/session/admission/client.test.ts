@@ -1,7 +1,13 @@
 import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
 import { UserTable } from '#protocol/acl/users.ts';
-import { APP_USER, CLOSED_DEFAULT, OPEN_USER, slotOfText, TestHost } from '#node/session/testing/host.ts';
+import {
+  APP_USER,
+  CLOSED_DEFAULT,
+  OPEN_USER,
+  slotOfText,
+  TestHost,
+} from '#node/session/testing/host.ts';
 
 test('admission checks the command name, the arity and the permissions, in that order', () => {
   const host = new TestHost([CLOSED_DEFAULT, APP_USER]);
@@ -65,7 +71,7 @@ test('when out of memory, only commands that need memory are refused', () => {
   const host = new TestHost();
   const client = host.connect();
   client.send('set', 'k', 'v');
-  host.outOfMemory = true;
+  host.shortage = 'memory';
   expect(client.send('set', 'k', 'w')).toMatch(/^-OOM /);
   expect(client.send('get', 'k')).toBe('$1\r\nv\r\n');
   expect(client.send('del', 'k')).toBe(':1\r\n');

@@ -47,20 +47,17 @@ export interface AdmissionHost<S>
     Pick<
       ShardState,
       | 'clusterMode'
-      | 'diskFull'
       | 'formatLevel'
+      | 'gate'
       | 'keyspace'
       | 'limits'
       | 'loaded'
       | 'logins'
       | 'node'
-      | 'outOfMemory'
-      | 'pauseMode'
       | 'search'
     > {
   readonly runner: {
     readonly scripts: {
-      readonly paused: boolean;
       readonly isLong: boolean;
       readonly busyError: string;
     };
@@ -123,8 +120,11 @@ export function admitKnown<S extends Client>(
   if (slot !== NO_KEYSPACE && !isRouted(session, host, entry, args, slot)) return;
   if (entry.formatLevel > 0 && entry.formatLevel > host.formatLevel) {
     refuse(session, host, entry, ERRORS.olderMembers);
-  } else if (growsMemory(entry, transaction) && host.outOfMemory) {
-    refuse(session, host, entry, host.diskFull ? ERRORS.diskFull : ERRORS.outOfMemory);
+    return;
+  }
+  const shortage = growsMemory(entry, transaction) ? host.gate.findShortage() : null;
+  if (shortage !== null) {
+    refuse(session, host, entry, shortage === 'disk' ? ERRORS.diskFull : ERRORS.outOfMemory);
   } else if (growsLongKey(entry, args, host.limits)) {
     refuse(session, host, entry, MEMORY_ERRORS.keyName(host.limits.keyBytes));
   } else if (keyBytesInEffects(entry, args, host.formatLevel) > host.limits.queryBufferBytes) {
@@ -135,9 +135,9 @@ export function admitKnown<S extends Client>(
     refuse(session, host, entry, ERRORS.monitorReadsNothing);
   } else if (!host.loaded && !entry.whileLoading) {
     refuse(session, host, entry, ERRORS.loading);
-  } else if (host.runner.scripts.paused && !entry.whileBusy && host.runner.scripts.isLong) {
+  } else if (host.gate.isLocked && !entry.whileBusy && host.runner.scripts.isLong) {
     refuse(session, host, entry, host.runner.scripts.busyError);
-  } else if (host.pauseMode !== null && isHeldByPause(session, host, entry, args)) {
+  } else if (host.gate.pauseMode !== null && isHeldByPause(session, host, entry, args)) {
     session.hold(entry, args);
   } else if (host.search.isBacklogged && isThrottled(session, host.search, entry, args)) {
     session.park(entry, args);
@@ -160,7 +160,7 @@ function isDeferredToPrimary<S extends Client>(
   entry: CommandEntry,
   args: Arguments,
 ): boolean {
-  if (!entry.hasKeys && isForThisMember(entry, args, host.runner.scripts.paused)) return false;
+  if (!entry.hasKeys && isForThisMember(entry, args, host.gate.isLocked)) return false;
   const refusal = host.routeToPrimary(session, entry);
   if (refusal === null) return false;
   if (refusal.kind === 'park') session.park(entry, args);
@@ -184,7 +184,7 @@ function isAllowed<S extends Client>(
 /** The slot of the keys of the command, or of all that EXEC would run; {@link NO_KEYSPACE} when it needs no slot. */
 function slotOfAll<S extends Client>(
   { transaction }: S,
-  { keyspace, clusterMode, runner }: AdmissionHost<S>,
+  { keyspace, clusterMode, gate }: AdmissionHost<S>,
   entry: CommandEntry,
   args: Arguments,
 ): number {
@@ -193,7 +193,7 @@ function slotOfAll<S extends Client>(
     return clusterMode ? slotOf(entry, args, keyspace) : NO_SLOT;
   }
   // Every EXEC is a unit, so it is routed, and waits, while a script has its unit open.
-  const keyless = runner.scripts.paused ? NO_SLOT : NO_KEYSPACE;
+  const keyless = gate.isLocked ? NO_SLOT : NO_KEYSPACE;
   if (!transaction.open) return keyless;
   const slot = clusterMode ? slotOfQueue(transaction, keyspace) : NO_SLOT;
   return slot === NO_SLOT && !transaction.touchesKeyspace ? keyless : slot;

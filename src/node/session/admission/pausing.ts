@@ -11,12 +11,12 @@ const NO_WRITES = 1 << SCRIPT_FLAGS.indexOf('no-writes');
 
 export function isHeldByPause(
   { authRequired, transaction }: ClientState,
-  { node, pauseMode }: Pick<ShardState, 'node' | 'pauseMode'>,
+  { node, gate }: Pick<ShardState, 'gate' | 'node'>,
   entry: CommandEntry,
   args: Arguments,
 ): boolean {
   // Unlike in Redis, an administrator can always connect and end the pause.
-  if (pauseMode === 'all') return !authRequired && entry.fullName !== 'client|unpause';
+  if (gate.pauseMode === 'all') return !authRequired && entry.fullName !== 'client|unpause';
   if (!entry.isExec) return mayChange(node, entry, args);
   return transaction.entries.some((queued, at) => mayChange(node, queued, transaction.argsAt(at)));
 }

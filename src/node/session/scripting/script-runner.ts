@@ -28,7 +28,7 @@ import {
   NO_SLOT,
   slotOf,
 } from '#node/session/checks.ts';
-import type { Router, ShardState } from '#node/session/host.ts';
+import type { Router, ShardState, Shortage } from '#node/session/host.ts';
 import type { Pushes } from '#node/session/push/pushes.ts';
 import { whyDenied } from '#node/session/admission/rejections.ts';
 import type { Session } from '#node/session/session.ts';
@@ -41,16 +41,15 @@ export interface ScriptHost
       ShardState,
       | 'clock'
       | 'clusterMode'
-      | 'diskFull'
       | 'formatLevel'
+      | 'gate'
       | 'keyspace'
       | 'limits'
       | 'lua'
       | 'node'
-      | 'outOfMemory'
       | 'statistics'
     >,
-    Pick<Router<Session>, 'holdsWrites' | 'owns' | 'refusalOfWrite'> {
+    Pick<Router<Session>, 'owns'> {
   readonly pushes: Pushes;
 }
 
@@ -129,7 +128,7 @@ export class ScriptRunner implements LuaHost {
   #slot = NO_SLOT;
   /** The connection's database, which is restored after the script in case it called SELECT. */
   #database = 0;
-  #outOfMemory = false;
+  #shortage: Shortage | null = null;
   /** The script has called a write command. As in Redis, `maxmemory` then no longer stops it halfway. */
   #calledWrite = false;
   #mayPause = false;
@@ -224,7 +223,7 @@ export class ScriptRunner implements LuaHost {
     if (called !== null && called.memory.seenBatch > keyspace.awaitedBatch) {
       keyspace.awaitedBatch = called.memory.seenBatch;
     }
-    this.#outOfMemory = this.#host.outOfMemory;
+    this.#shortage = this.#host.gate.findShortage();
     this.#calledWrite = false;
     this.#endedWith = null;
     this.#mayPause = !session.inTransaction;
@@ -382,9 +381,8 @@ export class ScriptRunner implements LuaHost {
     if ((flags & NO_CLUSTER) !== 0 && this.#host.clusterMode) return ERRORS.scriptNotInCluster;
     if ((flags & NO_WRITES) !== 0) return null;
     if (this.#host.node.role !== 'master') return ERRORS.writingScriptAtReplica;
-    if ((flags & ALLOW_OOM) === 0 && this.#host.outOfMemory) {
-      return this.#host.diskFull ? ERRORS.diskFull : ERRORS.outOfMemory;
-    }
+    const shortage = (flags & ALLOW_OOM) === 0 ? this.#host.gate.findShortage() : null;
+    if (shortage !== null) return shortage === 'disk' ? ERRORS.diskFull : ERRORS.outOfMemory;
     return readOnly ? ERRORS.writingScriptReadOnly : null;
   }
 
@@ -530,11 +528,11 @@ export class ScriptRunner implements LuaHost {
 
   #refusalOfWrite(session: Session, entry: CommandEntry): string | null {
     const flags = this.#call?.flags ?? 0;
-    const refusal = this.#host.refusalOfWrite(session);
-    if (refusal !== null) return refusal;
-    if (!entry.hasKeys && this.#host.holdsWrites(NO_SLOT)) return ERRORS.scriptMovingSlot;
-    if (entry.denyOom && this.#outOfMemory && (flags & ALLOW_OOM) === 0) {
-      if (this.#host.diskFull) return ERRORS.diskFull;
+    const refusal = this.#host.gate.admitWrite(session);
+    if (refusal !== null) return refusal.line;
+    if (!entry.hasKeys && this.#host.gate.holdsWrites(NO_SLOT)) return ERRORS.scriptMovingSlot;
+    if (entry.denyOom && this.#shortage !== null && (flags & ALLOW_OOM) === 0) {
+      if (this.#shortage === 'disk') return ERRORS.diskFull;
       if (!this.#calledWrite) return ERRORS.outOfMemory;
     }
     return null;
@@ -547,7 +545,7 @@ export class ScriptRunner implements LuaHost {
     if (slot === CROSS_SLOT || (this.#slot !== NO_SLOT && !allowsAny))
       return ERRORS.scriptCrossSlot;
     if (!this.#host.owns(slot)) return ERRORS.scriptForeignSlot;
-    if (this.#host.holdsWrites(slot)) return ERRORS.scriptMovingSlot;
+    if (this.#host.gate.holdsWrites(slot)) return ERRORS.scriptMovingSlot;
     this.#slot = slot;
     return null;
   }

@@ -16,7 +16,7 @@ import { SCRIPTS_LEVEL, scriptsFit } from '#storage/keyspace/stored-scripts.ts';
 import type { ShardState, UnitBoundaries } from '#node/session/host.ts';
 import type { Session } from '#node/session/session.ts';
 
-export type StoreHost = Pick<ShardState, 'diskFull' | 'formatLevel' | 'keyspace' | 'mayWriteNow'> &
+export type StoreHost = Pick<ShardState, 'formatLevel' | 'gate' | 'keyspace'> &
   Pick<UnitBoundaries, 'beginUnit' | 'endUnit'>;
 
 /** A script in the member's cache. Its name is its SHA-1. */
@@ -64,10 +64,10 @@ export class ScriptStore {
 
   /** Deletes all stored scripts if this member is the primary. */
   flush(caller: Caller): void {
-    const { keyspace, mayWriteNow } = this.#host;
+    const { keyspace, gate } = this.#host;
     this.#deferred.clear();
     this.#flushIsDeferred = keyspace.recording && keyspace.scripts.all.size > 0;
-    if (mayWriteNow) this.#write(caller, () => undefined);
+    if (gate.allows('scriptFlush')) this.#write(caller, () => undefined);
   }
 
   /** Called when a script leaves the cache. */
@@ -77,14 +77,14 @@ export class ScriptStore {
 
   /** Logs deferred changes. Call it on each tick of the member. */
   tick(): void {
-    if (!this.#host.keyspace.recording) this.#flushIsDeferred = false;
-    if (this.#flushIsDeferred && this.#host.mayWriteNow) this.#write(null, () => undefined);
+    const { keyspace, gate } = this.#host;
+    if (!keyspace.recording) this.#flushIsDeferred = false;
+    if (this.#flushIsDeferred && gate.allows('scriptFlush')) this.#write(null, () => undefined);
     if (this.#deferred.size > 0 && this.#mayAdd) this.#write(null, () => this.#putDeferred());
   }
 
   get #mayAdd(): boolean {
-    const { formatLevel, diskFull, mayWriteNow } = this.#host;
-    return formatLevel >= SCRIPTS_LEVEL && !diskFull && mayWriteNow;
+    return this.#host.formatLevel >= SCRIPTS_LEVEL && this.#host.gate.allows('scriptLoad');
   }
 
   /** Logs a deferred flush and then `change`, as an execution unit or as a part of the caller's EXEC. */

@@ -27,7 +27,7 @@ import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection } from '#node/session/connection/connection.ts';
 import { Logins } from '#node/session/connection/logins.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
-import type { Refusal, ShardState } from '#node/session/host.ts';
+import type { Denial, Refusal, ShardState, Shortage, WriteRules } from '#node/session/host.ts';
 import { ClientTracking } from '#node/session/push/client-tracking.ts';
 import { publishKeyEvents } from '#node/session/push/keyspace-notifications.ts';
 import { Monitors } from '#node/session/push/monitors.ts';
@@ -179,10 +179,12 @@ export class TestHost implements SessionHost, RunnerHost {
   readonly aclLog = new AclLog();
   users: UserTable;
   loaded = true;
-  outOfMemory = false;
-  readonly diskFull = false;
+  /** The result of `gate.findShortage`. */
+  shortage: Shortage | null = null;
+  /** The result of `gate.admitWrite`. */
+  denial: Denial | null = null;
+  readonly gate: WriteRules = gateOf(this);
   overloaded = false;
-  readonly pauseMode = null;
   clusterMode = true;
   waitsForCommit = true;
   formatLevel = FORMAT_LEVEL;
@@ -259,24 +261,12 @@ export class TestHost implements SessionHost, RunnerHost {
     return this.refusals.get(slot) ?? null;
   }
 
-  get mayWriteNow(): boolean {
-    return !this.runner.scripts.paused;
-  }
-
   routeToPrimary(): Refusal | null {
     return this.primaryRefusal;
   }
 
-  holdsWrites(): boolean {
-    return false;
-  }
-
   owns(slot: number): boolean {
     return !this.refusals.has(slot);
-  }
-
-  refusalOfWrite(): string | null {
-    return null;
   }
 
   scriptPaused(): void {
@@ -507,6 +497,19 @@ class TestNode implements NodePort {
     for (const session of matching) session.kill();
     return matching.length;
   }
+}
+
+function gateOf(host: TestHost): WriteRules {
+  return {
+    get isLocked() {
+      return host.runner.scripts.paused;
+    },
+    pauseMode: null,
+    allows: () => !host.runner.scripts.paused,
+    admitWrite: () => host.denial,
+    holdsWrites: () => false,
+    findShortage: () => host.shortage,
+  };
 }
 
 /** Implements the test commands: settings are applied, sleep advances the fake clock, and reload does nothing. */

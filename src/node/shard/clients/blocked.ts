@@ -17,7 +17,7 @@ import type { Session } from '#node/session/session.ts';
 import { WaitQueue } from './wait-queue.ts';
 
 interface BlockingHost
-  extends Pick<ShardState, 'keyspace' | 'node' | 'pauseMode'>,
+  extends Pick<ShardState, 'gate' | 'keyspace' | 'node'>,
     Pick<Scheduler<Session>, 'resumeLater'> {
   readonly runner: Pick<Runner, 'waker'>;
 }
@@ -91,7 +91,7 @@ export class BlockedSessions {
    * released in this event-loop iteration.
    */
   poll(nowMs: number): void {
-    if (this.held.size > 0 && this.#host.pauseMode === null) {
+    if (this.held.size > 0 && this.#host.gate.pauseMode === null) {
       for (const session of this.held) this.#host.resumeLater(session);
       this.held.clear();
     }

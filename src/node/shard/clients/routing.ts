@@ -6,28 +6,19 @@ import type { CommandEntry } from '#engine/commands/command-index.ts';
 import type { Refusal } from '#node/session/host.ts';
 import type { Session } from '#node/session/session.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
-import type { LossBound } from '#node/shard/replication/loss-bound.ts';
 import type { MigrationWaiters } from '#node/shard/slots/migration-waiters.ts';
 import { PARK, type Routes } from '#node/shard/slots/routes.ts';
 import type { Proxying } from './proxying.ts';
-import { CLUSTER_DOWN, FOLLOWING, LOSS_BOUND, READ_ONLY, STALE } from './refusals.ts';
+import { CLUSTER_DOWN, READ_ONLY, STALE } from './refusals.ts';
 import type { ServingView } from './serving-view.ts';
 
-type RoutingMember = Pick<MemberState, 'keyspace' | 'parking' | 'slotMigration' | 'state'>;
+export type RoutingMember = Pick<MemberState, 'keyspace' | 'parking' | 'slotMigration' | 'state'>;
 
 interface RoutingHost
   extends Pick<
     ServingView,
-    | 'clock'
-    | 'electing'
-    | 'following'
-    | 'freshReplica'
-    | 'owns'
-    | 'replicaRead'
-    | 'runner'
-    | 'turnMs'
+    'electing' | 'freshReplica' | 'gate' | 'owns' | 'replicaRead' | 'runner'
   > {
-  readonly lossBound: LossBound | null;
   readonly migrationWaiters: MigrationWaiters;
   readonly proxying: Proxying;
 }
@@ -78,20 +69,16 @@ export class Routing {
   }
 
   /** Commands would still be parked. */
-  get mustPark(): boolean {
-    const member = this.#member;
-    const { runner, lossBound, clock } = this.#host;
-    if (runner.holdsCommands) return true;
-    if (member.state === 'primary') {
-      if (member.parking || lossBound === null || lossBound.stuck) return member.parking;
-      return lossBound.isNear(clock.monotonicMs());
-    }
-    return member.state === 'pending' || this.#host.electing;
+  get #mustPark(): boolean {
+    const { state } = this.#member;
+    const host = this.#host;
+    if (state === 'primary') return !host.gate.allows('parkedCommands');
+    return host.runner.holdsCommands || state === 'pending' || host.electing;
   }
 
   /** Parked commands can be run or redirected in the next iteration. */
   get parkedMayGo(): boolean {
-    return this.#parked.size > 0 && !this.mustPark && !this.#member.keyspace.needsCompaction;
+    return this.#parked.size > 0 && !this.#mustPark && !this.#member.keyspace.needsCompaction;
   }
 
   resumeParked(): void {
@@ -112,10 +99,7 @@ export class Routing {
     }
     if (member.state === 'primary') {
       if (member.parking) return PARK;
-      if (write && host.following.mode.isFollowing) return FOLLOWING;
-      return write && host.lossBound !== null
-        ? this.#admitAsyncWrite(host.lossBound, session)
-        : null;
+      return write ? host.gate.admitOrParkWrite(session) : null;
     }
     if (member.state === 'pending') return PARK;
     if (!write && (session.readOnly || slot < 0)) {
@@ -126,13 +110,6 @@ export class Routing {
     const moved = this.#routes.toPrimary(session.connection.listener);
     if (moved !== null) return moved;
     return host.electing ? PARK : CLUSTER_DOWN;
-  }
-
-  #admitAsyncWrite(lossBound: LossBound, session: Session): Refusal | null {
-    if (lossBound.stuck) return LOSS_BOUND;
-    if (lossBound.isNear(this.#host.turnMs)) return PARK;
-    session.acknowledges = true;
-    return null;
   }
 }
 

@@ -11,13 +11,12 @@ import type { Publisher } from '#node/session/push/publisher.ts';
 import type { Runner } from '#node/session/runner.ts';
 import type { FunctionTable } from '#node/session/scripting/function-table.ts';
 import type { ScriptCache } from '#node/session/scripting/script-cache.ts';
-import type { Session } from '#node/session/session.ts';
+import type { Session, SessionHost } from '#node/session/session.ts';
 import type { FollowingView } from '#node/shard/following/view.ts';
 import type { RateSampler } from '#node/shard/info/rates.ts';
 import type { ClientHandler } from '#node/shard/ports.ts';
-import type { Readers } from '#node/shard/replication/readers.ts';
+import type { WriteGate } from '#node/shard/write-gate.ts';
 import type { BlockedSessions } from './blocked.ts';
-import type { Pause } from './pause.ts';
 import type { PubSubRelay } from './pubsub-relay.ts';
 
 export interface ServingView
@@ -38,8 +37,7 @@ export interface ServingView
   readonly clientTracking: ClientTracking;
   readonly blocked: BlockedSessions;
   readonly following: FollowingView;
-  readonly pause: Pause;
-  readonly readers: Readers;
+  readonly gate: WriteGate;
   readonly slowCommands: SlowCommands;
   readonly rateSampler: RateSampler;
   readonly proxying: { readonly count: number };
@@ -49,10 +47,11 @@ export interface ServingView
   };
   readonly pendingReplies: number;
   readonly pendingBytes: number;
-  readonly othersHaveSpace: boolean;
   readonly freshReplica: boolean;
   readonly electing: boolean;
   serve(session: Session): ClientHandler;
-  steppedDown(): void;
   settingsChanged(): void;
 }
+
+/** A following shard also runs its source's commands, in a session of its own. */
+export type FollowingHost = ServingView & SessionHost;

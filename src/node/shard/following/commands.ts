@@ -14,7 +14,7 @@ import { ReplyWriter } from '#protocol/resp/reply.ts';
 import { PREFETCH_EVERY, prefetchKeys } from '#node/session/prefetch.ts';
 import { ReplicationSession } from '#node/session/replication-session.ts';
 import { keyBytesInEffects } from '#node/session/transaction.ts';
-import type { ServingHost } from '#node/shard/clients/serving.ts';
+import type { FollowingHost } from '#node/shard/clients/serving-view.ts';
 import { withOptionsFirst } from './field-options.ts';
 import { checkGrowth, writeTooLarge } from './limits.ts';
 
@@ -24,13 +24,13 @@ const MAX_ERROR_BYTES = 300;
 const SHOWN_KEYS = 3;
 
 export class ReplicatedCommands {
-  readonly #host: ServingHost;
+  readonly #host: FollowingHost;
   readonly #table = new CommandIndex(admittedCommands(false, '7.3'));
   readonly #session: ReplicationSession;
   readonly #reply = new ReplyWriter();
   readonly #keys = new KeyPositions();
 
-  constructor(host: ServingHost) {
+  constructor(host: FollowingHost) {
     this.#host = host;
     this.#session = new ReplicationSession(host);
   }

@@ -2,15 +2,15 @@
 import { ByteReader, TruncatedError } from '#base/bytes.ts';
 import { FollowingRefusal } from '#storage/following/refusals.ts';
 import { ITEM_COMMANDS, ITEM_EFFECTS, malformedUnit } from '#storage/following/unit.ts';
-import type { ServingHost } from '#node/shard/clients/serving.ts';
+import type { FollowingHost } from '#node/shard/clients/serving-view.ts';
 import { ReplicatedCommands } from './commands.ts';
 import { replicateEffects } from './effects.ts';
 
 export class ItemApplier {
-  readonly #host: ServingHost;
+  readonly #host: FollowingHost;
   #commands: ReplicatedCommands | null = null;
 
-  constructor(host: ServingHost) {
+  constructor(host: FollowingHost) {
     this.#host = host;
   }
 

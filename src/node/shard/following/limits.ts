@@ -24,13 +24,12 @@ function outOfMemory(): FollowingRefusal {
 }
 
 /** Checks that a unit may begin. */
-export function checkCapacity(host: ServingView, hasItems: boolean): void {
-  if (host.diskFull)
+export function checkCapacity({ gate }: ServingView, hasItems: boolean): void {
+  if (gate.diskFull)
     throw new FollowingRefusal('DiskFull', 'the disks of the shard are full; enlarge them');
   if (!hasItems) return;
-  if (host.outOfMemory) throw outOfMemory();
-  const isBehind = host.search.isBacklogged || host.keyspace.needsCompaction;
-  if (host.overloaded || isBehind || host.pauseMode !== null) {
+  if (gate.findShortage() !== null) throw outOfMemory();
+  if (!gate.allows('replication')) {
     throw new FollowingRefusal('Busy', 'the primary is delaying writes; retry');
   }
 }

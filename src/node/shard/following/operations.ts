@@ -19,8 +19,8 @@ import { decodeUnit } from '#storage/following/unit.ts';
 import { TABLE_COUNT } from '#storage/keyspace/databases.ts';
 import type { DigestPass } from '#storage/keyspace/digest/digest-pass.ts';
 import type { Libraries } from '#storage/keyspace/libraries.ts';
-import type { ServingHost } from '#node/shard/clients/serving.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
+import type { FollowingHost } from '#node/shard/clients/serving-view.ts';
 import { ItemApplier } from './items.ts';
 import { checkCapacity, checkStateSize } from './limits.ts';
 
@@ -28,13 +28,13 @@ const DIGEST_STEP_BYTES = 1024 * 1024;
 
 export class FollowingOperations {
   readonly #member: MemberState;
-  readonly #host: ServingHost;
+  readonly #host: FollowingHost;
   readonly #records: Libraries;
   readonly #items: ItemApplier;
   /** The unfinished computation of the key digest. Any change of the keys ends it. */
   #digestPass: DigestPass | null = null;
 
-  constructor(member: MemberState, host: ServingHost) {
+  constructor(member: MemberState, host: FollowingHost) {
     this.#member = member;
     this.#host = host;
     this.#records = member.keyspace.following;
@@ -112,9 +112,9 @@ export class FollowingOperations {
 
   /** Returns the digest of all keys, or null while {@link continueDigest} computes it. */
   keyDigest(): string | null {
-    const { keyspace, following, runner } = this.#host;
+    const { keyspace, following, gate } = this.#host;
     if (!following.mode.isFollowing) throw notFollowing(following.mode);
-    if (runner.scripts.paused) return null;
+    if (gate.isLocked) return null;
     this.#digestPass ??= keyspace.startDigestPass(0, TABLE_COUNT - 1);
     return this.continueDigest() ? null : keyspace.digestOf(0, TABLE_COUNT - 1);
   }
@@ -145,7 +145,9 @@ export class FollowingOperations {
         'a member of this shard runs an older version; upgrade it',
       );
     }
-    if (!host.mayRecord) throw new FollowingRefusal('Busy', 'the primary cannot write now; retry');
+    if (!host.gate.allows('followingState')) {
+      throw new FollowingRefusal('Busy', 'the primary cannot write now; retry');
+    }
     host.refreshTime();
     host.beginUnit();
     try {

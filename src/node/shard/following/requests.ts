@@ -4,8 +4,8 @@
  */
 import { InvariantError } from '#base/invariant.ts';
 import { FollowingRefusal } from '#storage/following/refusals.ts';
-import type { ServingHost } from '#node/shard/clients/serving.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
+import type { FollowingHost } from '#node/shard/clients/serving-view.ts';
 import { FollowingOperations } from './operations.ts';
 
 export type Operation<T> = (operations: FollowingOperations) => T;
@@ -22,7 +22,7 @@ export class FollowingRequests {
   readonly #wake: () => void;
   readonly #pending: PendingResult[] = [];
 
-  constructor(member: MemberState, host: ServingHost, wake: () => void) {
+  constructor(member: MemberState, host: FollowingHost, wake: () => void) {
     this.#member = member;
     this.#operations = new FollowingOperations(member, host);
     this.#wake = wake;

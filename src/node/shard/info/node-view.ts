@@ -47,7 +47,7 @@ export type ViewedMember = InfoMember &
   Pick<MemberState, 'formatLevel' | 'shardTimeMs' | 'users'>;
 type ViewedHost = InfoHost &
   TestedHost &
-  Pick<ServingView, 'electing' | 'keyspace' | 'pause' | 'search' | 'slowCommands' | 'turnMs'>;
+  Pick<ServingView, 'electing' | 'gate' | 'keyspace' | 'search' | 'slowCommands' | 'turnMs'>;
 
 export class NodeView implements NodePort {
   readonly commands: CommandIndex;
@@ -186,11 +186,11 @@ export class NodeView implements NodePort {
   }
 
   pauseClients(durationMs: number, reads: boolean): void {
-    this.#host.pause.begin(this.#host.turnMs, durationMs, reads);
+    this.#host.gate.pause.begin(this.#host.turnMs, durationMs, reads);
   }
 
   unpauseClients(): void {
-    this.#host.pause.end();
+    this.#host.gate.pause.end();
   }
 
   holds(write: number): boolean {

@@ -8,7 +8,6 @@
  */
 import { clientNameStart } from '#storage/keyspace/databases.ts';
 import type { Conflict } from '#storage/keyspace/effects/conflicts.ts';
-import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import type { MemberEvents } from '#node/shard/info/events.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import { PEER_FRAME_COMPARE, type Peers } from '#node/shard/ports.ts';
@@ -16,10 +15,16 @@ import { PEER_FRAME_COMPARE, type Peers } from '#node/shard/ports.ts';
 interface ConvergingMember
   extends Pick<
     MemberState,
-    'applier' | 'caughtUpOnce' | 'checkpoint' | 'raft' | 'rebuilding' | 'snapshots' | 'state'
+    | 'applier'
+    | 'caughtUpOnce'
+    | 'checkpoint'
+    | 'gate'
+    | 'raft'
+    | 'rebuilding'
+    | 'snapshots'
+    | 'state'
   > {
   readonly role: { readonly reloading: boolean; rebuild(): void };
-  readonly host: Pick<ServingView, 'runner'>;
 }
 
 /** How often a request for a checkpoint is repeated: it does not survive a failover or a lost frame. */
@@ -80,7 +85,7 @@ export class Convergence {
   }
 
   #repair(): void {
-    const { state, snapshots, host, role, applier } = this.#member;
+    const { state, snapshots, gate, role, applier } = this.#member;
     if (state === 'primary') {
       // Clients have now seen this member's data, so the other members must converge to it.
       this.#differedIndex = 0;
@@ -89,7 +94,7 @@ export class Convergence {
     }
     const fileIndex = snapshots.newest?.index ?? 0;
     if (fileIndex < this.#differedIndex || fileIndex > applier.committedIndex) return;
-    if (state !== 'replica' || host.runner.scripts.paused) return;
+    if (state !== 'replica' || gate.isLocked) return;
     this.#differedIndex = 0;
     this.repairs++;
     role.rebuild();

@@ -8,11 +8,10 @@ import { ByteWriter } from '#base/bytes.ts';
 import { encodeEffects, FIRST_PART, KIND_EFFECTS, LAST_PART } from '#storage/feed/payload.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 
-interface IdleMember extends Pick<MemberState, 'applier' | 'batches' | 'raft' | 'serves'> {
+interface IdleMember extends Pick<MemberState, 'applier' | 'batches' | 'gate' | 'raft'> {
   /** The member has executed effects that are not committed. */
   readonly ahead: boolean;
   readonly logRetentionBytes: number;
-  readonly host: { readonly diskFull: boolean };
   shardTimeMs(): number;
 }
 
@@ -32,8 +31,7 @@ export class IdleEntries {
 
   tick(nowMs: number): void {
     const member = this.#member;
-    if (member.logRetentionBytes === 0 || !member.serves) return;
-    if (member.ahead || member.host.diskFull) return;
+    if (member.logRetentionBytes === 0 || member.ahead || !member.gate.allows('idleEntry')) return;
     if (nowMs - Math.max(this.#proposedMs, member.batches.closedMs) < INTERVAL_MS) return;
     const timeMs = member.shardTimeMs();
     this.#payload.clear();

@@ -49,7 +49,12 @@ export class LossBound {
     return openBytes < LARGE_BATCH_BYTES && nowMs - this.#batches.closedMs < this.#apartMs;
   }
 
-  /** Whether new writes must wait, because the oldest uncommitted write has reached half the bound. */
+  /** Whether new writes must wait. If commits are {@link stuck}, writes are refused instead. */
+  delaysWrites(nowMs: number): boolean {
+    return !this.stuck && this.isNear(nowMs);
+  }
+
+  /** Whether the oldest uncommitted write has reached half the bound. */
   isNear(nowMs: number): boolean {
     return nowMs - this.#batches.oldestMs >= this.#boundMs / 2;
   }

@@ -25,23 +25,21 @@ interface MigratingMember
     | 'checkpointIsDue'
     | 'closeBatch'
     | 'formatLevel'
+    | 'gate'
     | 'keyspace'
     | 'leaseHolds'
     | 'ownership'
     | 'raft'
-    | 'serves'
     | 'shardTimeMs'
   > {
   readonly host: Pick<
     ServingView,
     | 'beginUnit'
-    | 'diskFull'
     | 'endUnit'
     | 'following'
     | 'maxmemoryBytes'
     | 'migrationWaiters'
     | 'newestBatch'
-    | 'runner'
     | 'search'
   >;
 }
@@ -85,14 +83,13 @@ export class SlotMigration implements MigrationHost {
 
   /** Call between units, after what is committed has been applied. */
   run(): void {
-    if (!this.migrations.active || !this.#member.serves) return;
-    if (this.#member.host.runner.scripts.paused) return;
+    if (!this.migrations.active || !this.#member.gate.allows('migration')) return;
     this.migrations.run(this.#monotonicMs());
   }
 
   receive(fromMemberId: string, bytes: Uint8Array): void {
-    // A paused script has its unit open. The frame is dropped, and the sender repeats it.
-    if (!this.#member.serves || this.#member.host.runner.scripts.paused) return;
+    // The sender repeats a dropped frame.
+    if (!this.#member.gate.allows('migration')) return;
     this.migrations.receive(fromMemberId, bytes, this.#monotonicMs());
   }
 
@@ -154,8 +151,9 @@ export class SlotMigration implements MigrationHost {
   }
 
   get hasCapacity(): boolean {
-    const { diskFull, maxmemoryBytes } = this.#member.host;
-    return !diskFull && (maxmemoryBytes === 0 || this.keys.isWithin(maxmemoryBytes));
+    if (this.#member.gate.diskFull) return false;
+    const { maxmemoryBytes } = this.#member.host;
+    return maxmemoryBytes === 0 || this.keys.isWithin(maxmemoryBytes);
   }
 
   isConfirmedLeader(): boolean {

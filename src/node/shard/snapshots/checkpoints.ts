@@ -12,7 +12,7 @@ import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import type { SnapshotMeta } from '#node/raft/snapshot.ts';
 import type { MemberIdentity } from '#node/shard/identity.ts';
-import type { MemberPorts } from '#node/shard/options.ts';
+import type { MemberLimits, MemberPorts } from '#node/shard/options.ts';
 import type { Convergence } from '#node/shard/replication/convergence.ts';
 import type { EntryApplier } from '#node/shard/replication/entry-applier.ts';
 import type { FormatNegotiation } from '#node/shard/replication/format-negotiation.ts';
@@ -24,6 +24,7 @@ import {
   KIND_DIGEST,
   type Settings,
 } from '#storage/feed/payload.ts';
+import type { SlotMigration } from '#node/shard/slots/migration.ts';
 import type { Ownership } from '#node/shard/slots/ownership.ts';
 import type { VectorStore } from '#engine/vectors/store.ts';
 import { newestSnapshot, Restore } from './restore.ts';
@@ -57,20 +58,9 @@ export interface CheckpointOwner {
   readonly ahead: boolean;
   /** An entry other than an effects entry is proposed but not applied. */
   readonly proposing: boolean;
-  /** The slot migration state to store in a snapshot. */
-  readonly migrationState: Uint8Array;
-  /** A slot import has staged keys that must not be in a snapshot. */
-  readonly holdsCheckpoint: boolean;
-  /** Bytes of log after which the next checkpoint is due. */
-  readonly checkpointBytes: number;
-  /** The minimum bytes of log between checkpoints, except for requested ones. */
-  readonly minCheckpointBytes: number;
-  /** The next checkpoint may be delayed for this long after the last snapshot, even if the log is large enough. */
-  readonly checkpointRestMs: number;
+  readonly slotMigration: Pick<SlotMigration, 'isMigrating' | 'ledger' | 'migrations'>;
   /** The parameter `log-retention-bytes`. */
   readonly logRetentionBytes: number;
-  /** The disk is almost too full for writes. */
-  readonly spaceIsShort: boolean;
   /** Proposes the open batch. Returns false if some effects were not accepted. */
   closeBatch(): boolean;
 }
@@ -81,6 +71,7 @@ export interface CheckpointParts {
   /** Null on a log member. */
   readonly keyspace: Keyspace | null;
   readonly identity: MemberIdentity;
+  readonly limits: MemberLimits;
   readonly ports: MemberPorts;
   readonly ownership: Ownership;
   readonly formatNegotiation: FormatNegotiation;
@@ -104,7 +95,7 @@ export class Checkpoints {
     const { clusterId, shard } = identity;
     const { clock, peers, snapshots: files } = ports;
     const settledIndex = (): number => Math.min(raft.settledIndex, raft.durableIndex);
-    const spaceIsShort = (): boolean => owner.spaceIsShort;
+    const spaceIsShort = (): boolean => ports.disk.freeBytes < 2 * parts.limits.diskReserveBytes;
     const holdsTwo = (): boolean => this.#holdsTwo;
     const logIsShort = (): boolean => this.#logIsShort;
     const keyspaceDiffers = (): boolean => parts.convergence.differs;
@@ -278,7 +269,7 @@ export class Checkpoints {
   get #headroomBytes(): number {
     const { totalBytes } = this.#parts.ports.disk;
     return Math.min(
-      HEADROOM_LOGS * this.#owner.minCheckpointBytes,
+      HEADROOM_LOGS * this.#parts.limits.snapshotLogBytes,
       MAX_HEADROOM_FRACTION * totalBytes,
     );
   }
@@ -289,9 +280,17 @@ export class Checkpoints {
     const isRequested = this.#requestedIndex > this.snapshots.confirmedIndex;
     if (isRequested) return true;
     const { bytesSinceCheckpoint } = this.#parts.applier;
-    const { checkpointBytes, minCheckpointBytes } = this.#owner;
-    if (bytesSinceCheckpoint >= checkpointBytes && !this.#rests) return true;
-    return bytesSinceCheckpoint >= minCheckpointBytes && this.#isShort;
+    if (bytesSinceCheckpoint >= this.#dueBytes && !this.#rests) return true;
+    return bytesSinceCheckpoint >= this.#parts.limits.snapshotLogBytes && this.#isShort;
+  }
+
+  /** Bytes of log after which the next checkpoint is due. */
+  get #dueBytes(): number {
+    const { snapshotLogBytes, snapshotLogPercent } = this.#parts.limits;
+    const shareBytes = ((this.#parts.keyspace?.memoryBytes ?? 0) * snapshotLogPercent) / 100;
+    // A snapshot saves little during a migration: imported keys are no smaller than in the log, and others soon leave.
+    if (this.#owner.slotMigration.isMigrating) return snapshotLogBytes + 2 * shareBytes;
+    return Math.max(snapshotLogBytes, shareBytes);
   }
 
   /**
@@ -299,18 +298,21 @@ export class Checkpoints {
    * snapshots.
    */
   get #rests(): boolean {
-    const { applier, raft, ports } = this.#parts;
-    const { checkpointRestMs, minCheckpointBytes } = this.#owner;
-    if (ports.clock.monotonicMs() - this.snapshots.lastMadeMs >= checkpointRestMs) return false;
+    const { applier, raft, ports, limits } = this.#parts;
+    const restMs = (this.snapshots.lastTookMs * limits.snapshotRestPercent) / 100;
+    if (ports.clock.monotonicMs() - this.snapshots.lastMadeMs >= restMs) return false;
     const allowedBytes = RESTED_FREE_FRACTION * raft.minFreeBytes();
-    return applier.bytesSinceCheckpoint < Math.min(RESTED_LOGS * minCheckpointBytes, allowedBytes);
+    return (
+      applier.bytesSinceCheckpoint < Math.min(RESTED_LOGS * limits.snapshotLogBytes, allowedBytes)
+    );
   }
 
   #proposeCheckpoint(nowMs: number): void {
     const owner = this.#owner;
     const { raft, applier } = this.#parts;
-    if (!this.isDue || owner.holdsCheckpoint || owner.proposing || raft.transferring) return;
-    if (!owner.closeBatch()) return;
+    if (!this.isDue || owner.proposing || raft.transferring) return;
+    // A slot import may have staged keys that must not be in a snapshot.
+    if (owner.slotMigration.migrations.holdsCheckpoint || !owner.closeBatch()) return;
     const index = raft.propose(KIND_CHECKPOINT, NO_PAYLOAD, nowMs);
     if (index === 0) return;
     this.#begin(index, raft.term, applier.shardTimeMs, raft.configIndex, raft.membership);
@@ -323,7 +325,7 @@ export class Checkpoints {
     configIndex: number,
     membership: Raft['membership'],
   ): void {
-    const { settings, formatLevel, migrationState } = this.#owner;
+    const { settings, formatLevel, slotMigration } = this.#owner;
     const { ownership } = this.#parts;
     this.snapshots.begin({
       index,
@@ -334,7 +336,7 @@ export class Checkpoints {
       settings: settings === null ? NO_PAYLOAD : encodeSettings(settings),
       ownership: ownership.logged ? encodeOwnership(ownership.ranges) : NO_PAYLOAD,
       formatLevel,
-      migrations: migrationState,
+      migrations: slotMigration.ledger.encode(),
     });
   }
 

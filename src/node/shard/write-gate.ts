@@ -1,0 +1,186 @@
+/**
+ * Decides who may change the keyspace now. Other code asks the gate instead of combining the conditions itself.
+ *
+ * A command asks {@link WriteGate.admitWrite}, because it needs an error for its client. Every other writer has a row
+ * in {@link WAITS_FOR}, asks {@link WriteGate.allows}, and retries later. The gate does not check the lease, which
+ * delays replies but no writes (rule W5 in docs/internals/write-path.md).
+ */
+import type { Migrations } from '#node/migration/migrations.ts';
+import type { Denial, Refusal, Shortage, Writing, WriteRules } from '#node/session/host.ts';
+import { Pause } from './clients/pause.ts';
+import { FOLLOWING, LOSS_BOUND, READ_ONLY } from './clients/refusals.ts';
+import type { ServingView } from './clients/serving-view.ts';
+import type { MemberState } from './member-state.ts';
+import type { MemberOptions } from './options.ts';
+import { LossBound } from './replication/loss-bound.ts';
+import { PARK } from './slots/routes.ts';
+
+export type GateMember = Pick<
+  MemberState,
+  'batches' | 'keyspace' | 'raft' | 'serves' | 'slotMigration' | 'state'
+>;
+type GateHost = Pick<
+  ServingView,
+  | 'clientMemory'
+  | 'clock'
+  | 'following'
+  | 'maxmemoryBytes'
+  | 'overloaded'
+  | 'runner'
+  | 'search'
+  | 'turnMs'
+>;
+
+/** A condition under which some writers must wait, even on a serving primary. */
+type Obstacle =
+  /** See {@link WriteGate.isLocked}. */
+  | 'locked'
+  /** Commands have held the thread for so long that further ones wait. */
+  | 'busy'
+  | 'clientPause'
+  | 'following'
+  /** With async durability, the oldest uncommitted write has reached half the loss bound. */
+  | 'lossNear'
+  /** With async durability, nothing has been committed for the whole loss bound. */
+  | 'lossReached'
+  | 'diskFull'
+  /** Uncommitted writes or pending replies are at their limit (W9). */
+  | 'overloaded'
+  /** Search indexes or compaction are behind the writes. */
+  | 'backlog'
+  /** A slot migration needs all keys to stay. */
+  | 'keysKept'
+  /** A slot migration holds the writes that affect all slots. */
+  | 'slotsHeld';
+
+/** The obstacles to a write that runs as an execution unit, like a client's command. */
+const UNIT = ['locked', 'busy', 'lossNear', 'lossReached'] as const;
+
+/** The obstacles of each writer. All writers also need a primary without a switchover or reload in progress. */
+const WAITS_FOR = {
+  /** The retry of parked commands, which are then routed again. */
+  parkedCommands: ['busy', 'lossNear'],
+  blockedCommands: ['locked', 'clientPause'],
+  /** Expiry and eviction. */
+  deletion: ['locked', 'keysKept', 'clientPause', 'following'],
+  scriptFlush: [...UNIT, 'following'],
+  scriptLoad: [...UNIT, 'following', 'diskFull'],
+  indexCatalog: [...UNIT, 'following', 'overloaded', 'clientPause', 'slotsHeld'],
+  /** The epoch and the positions of a following shard. */
+  followingState: UNIT,
+  /** The changes from a followed database. */
+  replication: [...UNIT, 'overloaded', 'backlog', 'clientPause'],
+  migration: ['locked'],
+  idleEntry: ['diskFull'],
+} as const satisfies Record<string, readonly Obstacle[]>;
+
+export type Writer = keyof typeof WAITS_FOR;
+
+export class WriteGate implements WriteRules {
+  readonly pause = new Pause();
+  /** Null when replies wait for commits anyway. */
+  readonly lossBound: LossBound | null;
+  /** Writes are refused because disk space is low, as of the last tick. */
+  diskFull = false;
+  /** Only this primary's disk is full; a majority still has free space. */
+  othersHaveSpace = false;
+  readonly #member: GateMember;
+  readonly #host: GateHost;
+  readonly #migrations: Migrations;
+  readonly #diskReserveBytes: number;
+
+  constructor(member: GateMember, host: GateHost, { durability, limits }: MemberOptions) {
+    this.#member = member;
+    this.#host = host;
+    this.#migrations = member.slotMigration.migrations;
+    this.#diskReserveBytes = limits.diskReserveBytes;
+    this.lossBound =
+      durability === 'sync' ? null : new LossBound(member.batches, limits.asyncLossBoundMs);
+  }
+
+  get isLocked(): boolean {
+    return this.#host.runner.scripts.paused;
+  }
+
+  get pauseMode(): 'write' | 'all' | null {
+    return this.pause.modeAt(this.#host.turnMs);
+  }
+
+  /** Clients may only read, so their commands must leave expired keys in place. */
+  get isReadOnly(): boolean {
+    return this.pause.isOn(this.#host.turnMs) || this.#host.following.mode.isFollowing;
+  }
+
+  allows(writer: Writer, nowMs = this.#host.turnMs): boolean {
+    if (!this.#member.serves) return false;
+    for (const obstacle of WAITS_FOR[writer]) if (this.#has(obstacle, nowMs)) return false;
+    return true;
+  }
+
+  admitWrite(session: Writing): Denial | null {
+    if (this.#member.state !== 'primary') return READ_ONLY;
+    if (this.#host.following.mode.isFollowing) return FOLLOWING;
+    if (this.lossBound === null) return null;
+    if (this.lossBound.stuck) return LOSS_BOUND;
+    session.acknowledges = true;
+    return null;
+  }
+
+  /** Like {@link admitWrite}, for a client's own command, which unlike a script's can wait for commits to catch up. */
+  admitOrParkWrite(session: Writing): Refusal | null {
+    const host = this.#host;
+    const waits = this.lossBound?.delaysWrites(host.turnMs) && !host.following.mode.isFollowing;
+    return waits ? PARK : this.admitWrite(session);
+  }
+
+  holdsWrites(slot: number): boolean {
+    return this.#migrations.active && this.#migrations.parks(slot, true);
+  }
+
+  findShortage(): Shortage | null {
+    if (this.diskFull) return 'disk';
+    const { keyspace } = this.#member;
+    const takenBytes = this.#host.clientMemory.borrowedBytes + keyspace.strandedBytes;
+    const limitBytes = (this.#host.maxmemoryBytes || Infinity) - takenBytes;
+    if (keyspace.isWithin(limitBytes)) return null;
+    // A slot migration suspends eviction only briefly.
+    if (this.#migrations.keepsKeys && !keyspace.eviction.isOff) return null;
+    return this.allows('deletion') && keyspace.evictFor(limitBytes) ? null : 'memory';
+  }
+
+  /** W7: checks the free space on this member's disk and on the disks of a majority of the voters. */
+  measureDisks(ownFreeBytes: number): void {
+    const short = ownFreeBytes < this.#diskReserveBytes;
+    const othersShort = this.#member.raft.majorityFreeBytes() < this.#diskReserveBytes;
+    this.diskFull = short || othersShort;
+    this.othersHaveSpace = short && !othersShort;
+  }
+
+  #has(obstacle: Obstacle, nowMs: number): boolean {
+    const host = this.#host;
+    switch (obstacle) {
+      case 'locked':
+        return this.isLocked;
+      case 'busy':
+        return host.runner.holdsCommands;
+      case 'clientPause':
+        return this.pause.isOn(nowMs);
+      case 'following':
+        return host.following.mode.isFollowing;
+      case 'lossNear':
+        return this.lossBound?.delaysWrites(host.clock.monotonicMs()) ?? false;
+      case 'lossReached':
+        return this.lossBound?.stuck ?? false;
+      case 'diskFull':
+        return this.diskFull;
+      case 'overloaded':
+        return host.overloaded;
+      case 'backlog':
+        return host.search.isBacklogged || this.#member.keyspace.needsCompaction;
+      case 'keysKept':
+        return this.#migrations.keepsKeys;
+      case 'slotsHeld':
+        return this.holdsWrites(-1);
+    }
+  }
+}
