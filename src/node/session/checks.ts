@@ -2,9 +2,7 @@
 import { withAlternative } from '#engine/commands/alternatives.ts';
 import type { CommandEntry } from '#engine/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
-import type { CommandLimits } from '#engine/commands/memory-limits.ts';
 import type { AdmittedKeys } from '#storage/keyspace/admitted-keys.ts';
-import { hasPrefix } from '#storage/keyspace/databases.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
@@ -49,18 +47,6 @@ function slotOfCounted(args: Arguments, countAt: number, keyspace: Keyspace): nu
     slot = next;
   }
   return slot;
-}
-
-/** Whether the command names a key with the reserved prefix (`#storage/keyspace/databases.ts`). */
-export function namesReservedKey(entry: CommandEntry, args: Arguments): boolean {
-  const { keyAt } = entry;
-  if (keyAt > 0) return hasPrefix(args.bytes, args.start(keyAt), args.end(keyAt));
-  if (!entry.hasKeys || !extractKeys(entry.spec, args, keyPositions)) return false;
-  for (let k = 0; k < keyPositions.count; k++) {
-    const at = keyPositions.positions[k];
-    if (hasPrefix(args.bytes, args.start(at), args.end(at))) return true;
-  }
-  return false;
 }
 
 /**
@@ -121,24 +107,6 @@ export function slotOfQueue(transaction: Transaction, keyspace: Keyspace): numbe
     slot = next;
   }
   return slot;
-}
-
-/**
- * Would the command create or grow a key whose name is longer than the limit? Such a key may exist, because limits
- * differ between members and versions. It can still be read, shrunk, renamed and deleted.
- */
-export function growsLongKey(entry: CommandEntry, args: Arguments, limits: CommandLimits): boolean {
-  const { isWrite, denyOom, keyAt } = entry;
-  if (!isWrite || (keyAt > 0 ? args.length(keyAt) : args.totalBytes) <= limits.keyBytes)
-    return false;
-  extractKeys(entry.spec, args, keyPositions);
-  for (let k = 0; k < keyPositions.count; k++) {
-    if (args.length(keyPositions.positions[k]) <= limits.keyBytes) continue;
-    const { flags } = keyPositions.specs[k];
-    if (flags.includes('insert') || flags.includes('OW')) return true;
-    if (denyOom && flags.includes('update')) return true;
-  }
-  return false;
 }
 
 /** Whether the command, or the transaction that EXEC would run, may need more memory. */

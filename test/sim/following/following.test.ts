@@ -1,10 +1,11 @@
 /** Tests the rules of a following shard (docs/internals/following-shard.md). */
 import { expect, test } from 'vitest';
-import { utf8 } from '#base/bytes.ts';
+import { latin1, utf8 } from '#base/bytes.ts';
 import { CommandIndex } from '#engine/commands/command-index.ts';
 import { admittedCommands } from '#engine/commands/table.ts';
 import { combineKeyDigests } from '#storage/following/state.ts';
 import { UnitWriter } from '#storage/following/unit.ts';
+import { prefixOf } from '#storage/keyspace/databases.ts';
 import { EFFECT } from '#storage/keyspace/effects/effects.ts';
 import { ask, pass } from '../clients/ask.ts';
 import { runFollowingSeed } from './run.ts';
@@ -90,6 +91,19 @@ test.each([10, 10_000])('a refused unit that replaced %i bytes is undone', (size
     expect([digestOf(target), target.call('FUNCTION LIST')]).toEqual([before, []]);
   }
   expect(target.apply(commands('BLPOP none 0'))).toBe('OK');
+});
+
+test('replicated commands obey the limits on keys, and may delete a long key', () => {
+  const target = new Target({ seed: 3 }).demote();
+  const long = 'k'.repeat((target.shard.ready().member?.host.limits.keyBytes ?? 0) + 1);
+  expect(target.apply(commands(`SET ${long} v`))).toMatch(/^TooLarge: ERR key name exceeds/);
+  expect(target.apply(commands('SET k v', `DEL k ${long}`))).toBe('OK');
+  expect(target.apply(commands(['SET', `${latin1(prefixOf(3))}k`, 'v']))).toMatch(
+    /^UnitRefused: cannot apply SET .*: a key has a reserved prefix$/,
+  );
+  expect(target.apply(commands('SETRANGE k 536870912 x'))).toMatch(/^TooLarge: ERR string exceeds/);
+  expect(target.apply(commands('SETRANGE k -1 x'))).toMatch(/^UnitRefused/);
+  expect(target.call('DBSIZE')).toBe(0);
 });
 
 test('malformed items and unfit effects are refused', () => {

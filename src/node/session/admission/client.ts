@@ -1,16 +1,14 @@
 /**
- * Checks a command before it runs, in the order of Redis' processCommand. The command is then run, queued by MULTI,
+ * Checks a client's command, in the order of Redis' processCommand. The command is then run, queued by MULTI,
  * refused, or parked (held until the shard can decide whether it may run on this member).
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { CommandEntry } from '#engine/commands/command-index.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
-import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import {
   CROSS_SLOT,
-  growsLongKey,
   growsMemory,
-  namesReservedKey,
   NO_SLOT,
   NO_KEYSPACE,
   slotOf,
@@ -22,7 +20,7 @@ import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 import type { Refusal, Router, ShardState } from '#node/session/host.ts';
 import { isThrottled } from './index-throttle.ts';
 import { isForThisMember } from './member-commands.ts';
-import { isHeldByPause } from './pausing.ts';
+import { isHeldByPause, mayChange } from './pausing.ts';
 import {
   denialOf,
   endByError,
@@ -32,7 +30,7 @@ import {
   refuseUnknown,
   type RejectionHost,
 } from './rejections.ts';
-import { keyBytesInEffects } from '#node/session/transaction.ts';
+import { checkCommand, checkForm, errorOfFault, errorOfShortage, findCommand } from './rules.ts';
 
 /** A session whose command can be parked until the host lets it run. */
 interface Client extends ClientState {
@@ -67,7 +65,7 @@ export interface AdmissionHost<S>
 
 /** Looks up a newly received command, checks its arity and admits it. */
 export function admit<S extends Client>(session: S, host: AdmissionHost<S>, args: Arguments): void {
-  let entry = host.node.commands.find(args);
+  const entry = findCommand(host.node.commands, args);
   if (entry === undefined) {
     refuseUnknown(session, host, args);
     return;
@@ -76,16 +74,13 @@ export function admit<S extends Client>(session: S, host: AdmissionHost<S>, args
     refuseTooEarly(session, host, entry);
     return;
   }
-  if (entry.subcommands.length > 0 && args.count > 1) {
-    const subcommand = entry.subcommand(args);
-    if (subcommand === undefined) {
-      refuse(session, host, entry, unknownSubcommand(args, entry.name));
-      return;
-    }
-    entry = subcommand;
+  const fault = checkForm(entry, args);
+  if (fault === 'subcommand') {
+    refuse(session, host, entry, unknownSubcommand(args, entry.name));
+    return;
   }
   session.lastCommand = entry.fullName;
-  if (!entry.allowsCount(args.count) || entry.run === undefined) {
+  if (fault === 'arity') {
     refuse(session, host, entry, ERRORS.wrongArity(entry.fullName));
     return;
   }
@@ -113,25 +108,22 @@ export function admitKnown<S extends Client>(
   }
   if (!session.user.unrestricted && !isAllowed(session, host, entry, args)) return;
   const slot = slotOfAll(session, host, entry, args);
-  if (slot >= SLOT_COUNT || (!host.clusterMode && namesReservedKey(entry, args))) {
+  if (slot >= SLOT_COUNT) {
     refuse(session, host, entry, ERRORS.reservedKeyPrefix);
     return;
   }
   if (slot !== NO_KEYSPACE && !isRouted(session, host, entry, args, slot)) return;
-  if (entry.formatLevel > 0 && entry.formatLevel > host.formatLevel) {
-    refuse(session, host, entry, ERRORS.olderMembers);
+  const fault = checkCommand('client', host, entry, args);
+  if (fault !== null) {
+    refuse(session, host, entry, errorOfFault(fault, host.limits));
     return;
   }
   const shortage = growsMemory(entry, transaction) ? host.gate.findShortage() : null;
   if (shortage !== null) {
-    refuse(session, host, entry, shortage === 'disk' ? ERRORS.diskFull : ERRORS.outOfMemory);
-  } else if (growsLongKey(entry, args, host.limits)) {
-    refuse(session, host, entry, MEMORY_ERRORS.keyName(host.limits.keyBytes));
-  } else if (keyBytesInEffects(entry, args, host.formatLevel) > host.limits.queryBufferBytes) {
-    refuse(session, host, entry, ERRORS.tooManyForKey);
+    refuse(session, host, entry, errorOfShortage(shortage));
   } else if (session.inSubscribedMode && !entry.inSubscribedMode) {
     refuse(session, host, entry, ERRORS.onlySubscribing(entry.fullName));
-  } else if (session.monitoring && (entry.isReadOnly || entry.isWrite)) {
+  } else if (session.monitoring && (entry.isReadOnly || mayChange(host.node, entry, args))) {
     refuse(session, host, entry, ERRORS.monitorReadsNothing);
   } else if (!host.loaded && !entry.whileLoading) {
     refuse(session, host, entry, ERRORS.loading);

@@ -22,7 +22,7 @@ export function isHeldByPause(
 }
 
 /** Whether a command may change data or publish a message. The flags that a script declares override its command's. */
-function mayChange(node: NodePort, entry: CommandEntry, args: Arguments): boolean {
+export function mayChange(node: NodePort, entry: CommandEntry, args: Arguments): boolean {
   const flags = declaredFlags(node, entry, args);
   return flags === null ? entry.isWrite || entry.mayReplicate : (flags & NO_WRITES) === 0;
 }

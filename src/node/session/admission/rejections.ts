@@ -75,10 +75,10 @@ export function refuse(
 export function refuseTooEarly(
   session: ClientState,
   host: RejectionHost,
-  { name }: CommandEntry,
+  { fullName }: CommandEntry,
 ): void {
   refuse(session, host, null, ERRORS.loading);
-  if (RELIED_ON.has(name)) session.closing = true;
+  if (RELIED_ON.has(fullName)) session.closing = true;
 }
 
 /**

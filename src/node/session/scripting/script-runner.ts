@@ -1,7 +1,7 @@
 /**
  * Runs scripts and functions within the execution unit of the calling command. Each command that a script calls is
- * checked (permissions, slot, memory limits) and then executed by the same runner as a client's command. As in Redis,
- * an ordinary error after a write does not undo the write.
+ * checked ({@link ScriptAdmission}) and then executed by the same runner as a client's command. As in Redis, an
+ * ordinary error after a write does not undo the write.
  *
  * A long-running script is paused repeatedly, so that the member can read its sockets, answer heartbeats and accept
  * SCRIPT KILL. The script stays atomic: no other command may touch the keyspace while it is paused. Such commands wait
@@ -16,40 +16,24 @@ import { invariant } from '#base/invariant.ts';
 import type { CommandEntry } from '#engine/commands/command-index.ts';
 import { checkPermissions, type DeniedAt } from '#engine/commands/permissions.ts';
 import type { KillOutcome, RunningScript } from '#engine/commands/scripting/scripts-port.ts';
-import { LuaEngine, type LuaHost, type LuaOutcome, SCRIPT_FLAGS } from '#engine/lua/engine.ts';
+import { LuaEngine, type LuaHost, type LuaOutcome } from '#engine/lua/engine.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
-import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
 import {
-  CROSS_SLOT,
-  errorCode,
-  growsLongKey,
-  namesReservedKey,
-  NO_SLOT,
-  slotOf,
-} from '#node/session/checks.ts';
-import type { Router, ShardState, Shortage } from '#node/session/host.ts';
+  isAfter72,
+  ScriptAdmission,
+  type ScriptAdmissionHost,
+} from '#node/session/admission/script.ts';
+import { errorCode, NO_SLOT } from '#node/session/checks.ts';
+import type { ShardState } from '#node/session/host.ts';
 import type { Pushes } from '#node/session/push/pushes.ts';
-import { whyDenied } from '#node/session/admission/rejections.ts';
 import type { Session } from '#node/session/session.ts';
-import { keyBytesInEffects } from '#node/session/transaction.ts';
-import { hasBlockOption, isAfter72, refusalOfSize } from '#node/session/admission/script.ts';
 import { ScriptBudget } from './script-budget.ts';
 
 export interface ScriptHost
-  extends Pick<
-      ShardState,
-      | 'clock'
-      | 'clusterMode'
-      | 'formatLevel'
-      | 'gate'
-      | 'keyspace'
-      | 'limits'
-      | 'lua'
-      | 'node'
-      | 'statistics'
-    >,
-    Pick<Router<Session>, 'owns'> {
+  extends ScriptAdmissionHost,
+    Pick<ShardState, 'clock' | 'lua' | 'statistics'> {
   readonly pushes: Pushes;
 }
 
@@ -66,11 +50,6 @@ interface CommandRunner {
 /** An interpreter may use one eighth of `maxmemory`, clamped to these bounds. It does not count toward `maxmemory`. */
 const MIN_LIMIT_BYTES = 8 * 1024 * 1024;
 const MAX_LIMIT_BYTES = 64 * 1024 * 1024;
-
-const NO_WRITES = 1 << SCRIPT_FLAGS.indexOf('no-writes');
-const ALLOW_OOM = 1 << SCRIPT_FLAGS.indexOf('allow-oom');
-const NO_CLUSTER = 1 << SCRIPT_FLAGS.indexOf('no-cluster');
-const ALLOW_CROSS_SLOT = 1 << SCRIPT_FLAGS.indexOf('allow-cross-slot-keys');
 
 /** An interpreter whose memory grows beyond this during a run is replaced afterwards. */
 const LARGE_ENGINE_BYTES = 16 * 1024 * 1024;
@@ -100,7 +79,7 @@ export interface ScriptMemory {
 export interface ScriptCall {
   readonly engine: LuaEngine;
   readonly handle: number;
-  /** Bits of {@link SCRIPT_FLAGS}; null for a script without a shebang line. */
+  /** Bits of `SCRIPT_FLAGS`; null for a script without a shebang line. */
   readonly flags: number | null;
   /** Discards the interpreter after it has broken or grown large. */
   readonly discardEngine: () => void;
@@ -117,20 +96,15 @@ export class ScriptRunner implements LuaHost {
    * must discard the whole unit and reset this to null.
    */
   failedRollback: string | null = null;
+  readonly #admission: ScriptAdmission;
   readonly #budget: ScriptBudget;
   readonly #host: ScriptHost;
   readonly #runner: CommandRunner;
   readonly #args = new Arguments();
   #call: ScriptCall | null = null;
-  /** The script was started by a read-only command such as EVAL_RO. */
-  #readOnly = false;
   #session: Session | null = null;
-  #slot = NO_SLOT;
   /** The connection's database, which is restored after the script in case it called SELECT. */
   #database = 0;
-  #shortage: Shortage | null = null;
-  /** The script has called a write command. As in Redis, `maxmemory` then no longer stops it halfway. */
-  #calledWrite = false;
   #mayPause = false;
   /** A script has left much memory for the garbage collector. */
   #leftGarbage = false;
@@ -149,6 +123,7 @@ export class ScriptRunner implements LuaHost {
     this.#host = host;
     this.#runner = runner;
     this.reply = new ReplyWriter(Math.min(MAX_LIMIT_BYTES, host.limits.replyBytes));
+    this.#admission = new ScriptAdmission(host);
     this.#budget = new ScriptBudget(host);
   }
 
@@ -207,24 +182,23 @@ export class ScriptRunner implements LuaHost {
     const { reply, args, session } = this.#runner;
     const { called } = call;
     const { keyspace, clusterMode } = this.#host;
-    const refusal = this.#refusalOfScript(call, readOnly);
+    const slot =
+      keys === 0 || !clusterMode
+        ? NO_SLOT
+        : keyspace.slotOf(args.bytes, args.start(firstKey), args.end(firstKey));
+    const refusal = this.#budget.timeIsUp
+      ? ERRORS.scriptTooLong(this.#host.limits.scriptStallMs)
+      : this.#admission.admitScript(call.flags, readOnly, slot);
     if (refusal !== null) {
       reply.error(refusal);
       return;
     }
     this.#call = call;
-    this.#readOnly = readOnly;
     this.#session = session;
     this.#database = session.database;
-    this.#slot =
-      keys === 0 || !clusterMode
-        ? NO_SLOT
-        : keyspace.slotOf(args.bytes, args.start(firstKey), args.end(firstKey));
     if (called !== null && called.memory.seenBatch > keyspace.awaitedBatch) {
       keyspace.awaitedBatch = called.memory.seenBatch;
     }
-    this.#shortage = this.#host.gate.findShortage();
-    this.#calledWrite = false;
     this.#endedWith = null;
     this.#mayPause = !session.inTransaction;
     this.#pushesBefore = session.inTransaction ? this.#host.pushes.undecidedCount : 0;
@@ -243,8 +217,8 @@ export class ScriptRunner implements LuaHost {
     const { keyspace } = this.#host;
     const before = this.#atPause;
     // Committed entries and snapshots may have been applied during the pause.
-    const slotLeft = this.#slot !== NO_SLOT && !this.#host.owns(this.#slot);
-    if (slotLeft || keyspace.rewinds !== before.rewinds) this.end(ERRORS.scriptOutdated);
+    const isOutdated = this.#admission.hasLostSlot || keyspace.rewinds !== before.rewinds;
+    if (isOutdated) this.end(ERRORS.scriptOutdated);
     keyspace.awaitedBatch = Math.max(keyspace.awaitedBatch, before.awaitedBatch);
     // As in Redis, no key expires in the middle of a script.
     const { nowMs } = keyspace;
@@ -374,18 +348,6 @@ export class ScriptRunner implements LuaHost {
     this.#args.reset(this.reply.bytes);
   }
 
-  /** Why the script may not start; null if it may. */
-  #refusalOfScript({ flags }: ScriptCall, readOnly: boolean): string | null {
-    if (this.#budget.timeIsUp) return ERRORS.scriptTooLong(this.#host.limits.scriptStallMs);
-    if (flags === null) return null;
-    if ((flags & NO_CLUSTER) !== 0 && this.#host.clusterMode) return ERRORS.scriptNotInCluster;
-    if ((flags & NO_WRITES) !== 0) return null;
-    if (this.#host.node.role !== 'master') return ERRORS.writingScriptAtReplica;
-    const shortage = (flags & ALLOW_OOM) === 0 ? this.#host.gate.findShortage() : null;
-    if (shortage !== null) return shortage === 'disk' ? ERRORS.diskFull : ERRORS.outOfMemory;
-    return readOnly ? ERRORS.writingScriptReadOnly : null;
-  }
-
   // LuaHost
 
   call(
@@ -400,7 +362,7 @@ export class ScriptRunner implements LuaHost {
     const args = this.#argumentsOf(memory, ranges, at, count);
     reply.clear();
     reply.protocol = protocol;
-    const entry = this.#endedWith ?? this.#find(args);
+    const entry = this.#endedWith ?? this.#admission.find(args);
     if (typeof entry === 'string') {
       reply.error(entry);
       return this.#endedWith !== null;
@@ -408,9 +370,11 @@ export class ScriptRunner implements LuaHost {
     const pushedBefore = pushes.madeBytes;
     const { session } = this.#runner;
     session.exceededLimits = false;
-    const refusal = this.#refusalOf(entry, args);
+    const refusal =
+      this.#session === null
+        ? ERRORS.notFromScript
+        : this.#admission.admitCommand(session, entry, args);
     if (refusal === null) {
-      this.#calledWrite ||= entry.isWrite;
       this.#runner.callWithin(entry, args, reply);
     } else {
       this.#host.statistics.rejected[entry.id]++;
@@ -443,7 +407,7 @@ export class ScriptRunner implements LuaHost {
     count: number,
   ): 'yes' | 'no' | 'unknown' {
     const args = this.#argumentsOf(memory, ranges, at, count);
-    const entry = this.#find(args);
+    const entry = this.#admission.find(args);
     if (typeof entry === 'string' || this.#session === null) return 'unknown';
     return checkPermissions(this.#session.user, entry, args, deniedAt) === null ? 'yes' : 'no';
   }
@@ -480,73 +444,5 @@ export class ScriptRunner implements LuaHost {
     const own = args.prepare(memory, count);
     for (let i = 0; i < 2 * count; i++) own[i] = ranges[at + i];
     return args;
-  }
-
-  /** Looks up the command that the arguments name. Returns an error line on failure. */
-  #find(args: Arguments): CommandEntry | string {
-    const command = this.#host.node.commands.find(args);
-    if (command === undefined) return ERRORS.unknownToScript;
-    const isContainer = command.subcommands.length > 0 && args.count > 1;
-    const entry = isContainer ? command.subcommand(args) : command;
-    if (entry === undefined) return ERRORS.unknownToScript;
-    return entry.allowsCount(args.count) && entry.run !== undefined ? entry : ERRORS.scriptArity;
-  }
-
-  /** Returns the error if the script may not run this command; otherwise null. */
-  #refusalOf(entry: CommandEntry, args: Arguments): string | null {
-    const session = this.#session;
-    if (session === null || (entry.notInScripts && !this.#isDebug(entry))) {
-      return ERRORS.notFromScript;
-    }
-    const why = session.user.unrestricted ? null : whyDenied(session, entry, args);
-    if (why !== null) return ERRORS.deniedToScript(why);
-    if (entry.formatLevel > this.#host.formatLevel) return ERRORS.olderMembers;
-    const { limits } = this.#host;
-    if (growsLongKey(entry, args, limits)) return MEMORY_ERRORS.keyName(limits.keyBytes);
-    if (keyBytesInEffects(entry, args, this.#host.formatLevel) > limits.queryBufferBytes)
-      return ERRORS.tooManyForKey;
-    const tooLarge = refusalOfSize(args, this.#host.limits);
-    if (tooLarge !== null) return tooLarge;
-    if ((entry.isWrite || entry.mayReplicate) && this.#mayOnlyRead) return ERRORS.readOnlyScript;
-    if (hasBlockOption(entry, args) && !isAfter72(this.#host.node.engine))
-      return ERRORS.blockFromScript(args.text(0));
-    const refusal = entry.isWrite ? this.#refusalOfWrite(session, entry) : null;
-    if (refusal !== null || !entry.hasKeys) return refusal;
-    if (namesReservedKey(entry, args)) return ERRORS.reservedKeyPrefix;
-    if (!this.#host.clusterMode) return null;
-    return this.#refusalOfSlot(slotOf(entry, args, this.#host.keyspace));
-  }
-
-  /** Redis' test suites call DEBUG PROTOCOL from scripts. */
-  #isDebug(entry: CommandEntry): boolean {
-    return entry.name === 'debug' && this.#host.node.tests?.scriptsMayDebug === true;
-  }
-
-  get #mayOnlyRead(): boolean {
-    return this.#readOnly || ((this.#call?.flags ?? 0) & NO_WRITES) !== 0;
-  }
-
-  #refusalOfWrite(session: Session, entry: CommandEntry): string | null {
-    const flags = this.#call?.flags ?? 0;
-    const refusal = this.#host.gate.admitWrite(session);
-    if (refusal !== null) return refusal.line;
-    if (!entry.hasKeys && this.#host.gate.holdsWrites(NO_SLOT)) return ERRORS.scriptMovingSlot;
-    if (entry.denyOom && this.#shortage !== null && (flags & ALLOW_OOM) === 0) {
-      if (this.#shortage === 'disk') return ERRORS.diskFull;
-      if (!this.#calledWrite) return ERRORS.outOfMemory;
-    }
-    return null;
-  }
-
-  #refusalOfSlot(slot: number): string | null {
-    if (slot === NO_SLOT || slot === this.#slot) return null;
-    const flags = this.#call?.flags ?? 0;
-    const allowsAny = (flags & ALLOW_CROSS_SLOT) !== 0;
-    if (slot === CROSS_SLOT || (this.#slot !== NO_SLOT && !allowsAny))
-      return ERRORS.scriptCrossSlot;
-    if (!this.#host.owns(slot)) return ERRORS.scriptForeignSlot;
-    if (this.#host.gate.holdsWrites(slot)) return ERRORS.scriptMovingSlot;
-    this.#slot = slot;
-    return null;
   }
 }

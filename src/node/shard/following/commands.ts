@@ -6,14 +6,20 @@ import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
 import { admittedCommands } from '#engine/commands/table.ts';
 import { FollowingRefusal } from '#storage/following/refusals.ts';
 import { malformedUnit } from '#storage/following/unit.ts';
-import { DATABASE_COUNT, hasPrefix } from '#storage/keyspace/databases.ts';
+import { DATABASE_COUNT } from '#storage/keyspace/databases.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { RequestDecoder } from '#protocol/resp/decoder.ts';
 import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
+import {
+  checkCommand,
+  checkForm,
+  errorOfFault,
+  type Fault,
+  findCommand,
+} from '#node/session/admission/rules.ts';
 import { PREFETCH_EVERY, prefetchKeys } from '#node/session/prefetch.ts';
 import { ReplicationSession } from '#node/session/replication-session.ts';
-import { keyBytesInEffects } from '#node/session/transaction.ts';
 import type { FollowingHost } from '#node/shard/clients/serving-view.ts';
 import { withOptionsFirst } from './field-options.ts';
 import { checkGrowth, writeTooLarge } from './limits.ts';
@@ -58,10 +64,7 @@ export class ReplicatedCommands {
   #runOne(args: Arguments): void {
     const host = this.#host;
     const reply = this.#reply;
-    const entry = this.#find(args);
-    this.#checkKeys(entry, args);
-    if (keyBytesInEffects(entry, args, host.formatLevel) > host.limits.writeBytes)
-      throw writeTooLarge(host);
+    const entry = this.#admit(args);
     reply.clear();
     this.#session.exceededLimits = false;
     host.runner.runReplicated(this.#session, entry, withOptionsFirst(entry, args), reply);
@@ -69,49 +72,61 @@ export class ReplicatedCommands {
     checkGrowth(host);
   }
 
-  #find(args: Arguments): CommandEntry {
-    const found = this.#table.find(args);
-    const hasSubcommand = found !== undefined && found.subcommands.length > 0 && args.count > 1;
-    const entry = hasSubcommand ? found.subcommand(args) : found;
-    if (entry === undefined) throw refusal(args, 'unknown command');
+  /** Returns the command if it may run. The unit as a whole has already passed the write gate. */
+  #admit(args: Arguments): CommandEntry {
+    const host = this.#host;
+    const entry = findCommand(this.#table, args);
+    const form = entry === undefined ? null : checkForm(entry, args);
+    if (entry === undefined || form === 'subcommand') throw refusal(args, 'unknown command');
     // Redis propagates PFCOUNT if it has updated the cached count.
     const changesData = entry.isWrite ? entry.spec.group !== 'search' : entry.name === 'pfcount';
     if (!changesData) throw refusal(args, 'the command cannot be replicated');
-    if (!entry.allowsCount(args.count)) throw refusal(args, 'wrong number of arguments');
+    if (form === 'arity') throw refusal(args, 'wrong number of arguments');
+    const fault = checkCommand('replication', host, entry, args);
+    if (fault !== null) throw this.#refusalOf(fault, entry, args);
+    if (host.clusterMode) this.#checkSlots(entry, args);
     return entry;
   }
 
-  #checkKeys({ keyAt, hasKeys, spec }: CommandEntry, args: Arguments): void {
+  #refusalOf(fault: Fault, entry: CommandEntry, args: Arguments): FollowingRefusal {
+    if (fault === 'reservedKey') {
+      return refusal(args, 'a key has a reserved prefix', this.#shownKeys(entry, args));
+    }
+    if (fault === 'repeatedKey') return writeTooLarge(this.#host);
+    const code = fault === 'olderMembers' ? 'OlderMembers' : 'TooLarge';
+    return new FollowingRefusal(code, errorOfFault(fault, this.#host.limits));
+  }
+
+  /** The source may have no slots, so a command can combine any keys of this shard. */
+  #checkSlots({ keyAt, hasKeys, spec }: CommandEntry, args: Arguments): void {
     const keys = this.#keys;
-    if (keyAt > 0) this.#checkKey(args, keyAt);
+    if (keyAt > 0) this.#checkSlot(args, keyAt);
     else if (hasKeys && extractKeys(spec, args, keys)) {
-      for (let k = 0; k < keys.count; k++) this.#checkKey(args, keys.positions[k]);
+      for (let k = 0; k < keys.count; k++) this.#checkSlot(args, keys.positions[k]);
     }
   }
 
-  #checkKey(args: Arguments, at: number): void {
+  #checkSlot(args: Arguments, at: number): void {
     const host = this.#host;
-    const start = args.start(at);
-    const end = args.end(at);
-    if (hasPrefix(args.bytes, start, end)) throw refusal(args, 'a key has a reserved prefix', [at]);
-    if (end - start > host.limits.keyBytes)
-      throw new FollowingRefusal('TooLarge', MEMORY_ERRORS.keyName(host.limits.keyBytes));
-    if (host.clusterMode && !host.owns(host.keyspace.slotOf(args.bytes, start, end))) {
-      throw refusal(args, 'a key belongs to another target shard', [at]);
-    }
+    if (host.owns(host.keyspace.slotOf(args.bytes, args.start(at), args.end(at)))) return;
+    throw refusal(args, 'a key belongs to another target shard', [at]);
   }
 
-  #failure({ hasKeys, spec }: CommandEntry, args: Arguments): FollowingRefusal {
+  /** Returns the positions of the keys that a refusal names. */
+  #shownKeys({ hasKeys, spec }: CommandEntry, args: Arguments): number[] {
+    const keys = this.#keys;
+    const count = hasKeys && extractKeys(spec, args, keys) ? Math.min(keys.count, SHOWN_KEYS) : 0;
+    return Array.from({ length: count }, (_, k) => keys.positions[k]);
+  }
+
+  #failure(entry: CommandEntry, args: Arguments): FollowingRefusal {
     const { bytes, length } = this.#reply;
     const error = latin1(bytes, 1, Math.min(length - 2, MAX_ERROR_BYTES));
     if (error.startsWith('OOM')) return new FollowingRefusal('OutOfMemory', error);
     if (this.#session.exceededLimits) return writeTooLarge(this.#host);
     if (this.#limitErrors().includes(error)) return new FollowingRefusal('TooLarge', error);
-    const keys = this.#keys;
-    const count = hasKeys && extractKeys(spec, args, keys) ? Math.min(keys.count, SHOWN_KEYS) : 0;
-    const positions = Array.from({ length: count }, (_, k) => keys.positions[k]);
     // The message reaches the cluster's status, so it must not quote a value.
-    return refusal(args, error.replace(/'.*/s, '…'), positions);
+    return refusal(args, error.replace(/'.*/s, '…'), this.#shownKeys(entry, args));
   }
 
   /** The errors that a member with higher limits does not return. */

@@ -1,0 +1,48 @@
+/** Tests that a client and its scripts pass the same checks. test/sim/following covers replicated commands. */
+import { expect, test } from 'vitest';
+import { TestHost } from '#node/session/testing/host.ts';
+import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { prefixOf } from '#storage/keyspace/databases.ts';
+
+const CALL = 'return redis.pcall(unpack(ARGV))';
+const RESERVED = Uint8Array.of(...prefixOf(3), 0x6b);
+const KEY_BYTES = 20;
+const FIELDS = Array.from({ length: 100 }, () => 'f');
+
+test.each([
+  ['a reserved key', ['SET', RESERVED, 'v'], ERRORS.reservedKeyPrefix],
+  ['a newer format', ['XADD', 'k', '*', 'f', 'v'], ERRORS.olderMembers],
+  ['a long key', ['SET', 'k'.repeat(KEY_BYTES + 1), 'v'], MEMORY_ERRORS.keyName(KEY_BYTES)],
+  ['a repeated key', ['HSET', 'k'.repeat(KEY_BYTES), ...FIELDS], ERRORS.tooManyForKey],
+])('%s is refused alike for clients and scripts, before any OOM error', (_, words, error) => {
+  for (const clusterMode of [true, false]) {
+    const host = new TestHost();
+    const client = host.connect();
+    host.clusterMode = clusterMode;
+    host.formatLevel = 1;
+    host.shortage = 'memory';
+    host.limits = { ...host.limits, keyBytes: KEY_BYTES, queryBufferBytes: 2000 };
+    expect(client.send(...words)).toBe(`-${error}\r\n`);
+    expect(client.send('EVAL', CALL, 0, ...words)).toBe(`-${error}\r\n`);
+  }
+});
+
+test('allow-oom lets a script exceed maxmemory, but not use the reserve of the disks', () => {
+  const host = new TestHost();
+  const client = host.connect();
+  const script = `#!lua flags=allow-oom\n${CALL}`;
+  host.shortage = 'memory';
+  expect(client.send('EVAL', script, 0, 'SET', 'k', 'v')).toBe('+OK\r\n');
+  host.shortage = 'disk';
+  expect(client.send('EVAL', script, 0, 'SET', 'k', 'w')).toBe(`-${ERRORS.diskFull}\r\n`);
+  expect(client.send('EVAL', script, 0, 'DEL', 'k')).toBe(':1\r\n');
+});
+
+test('as in Redis, a monitor cannot write or publish through a script either', () => {
+  const monitor = new TestHost().connect();
+  const refusal = `-${ERRORS.monitorReadsNothing}\r\n`;
+  monitor.send('MONITOR');
+  expect(monitor.send('EVAL', CALL, 0, 'SET', 'k', 'v')).toBe(refusal);
+  expect(monitor.send('PUBLISH', 'channel', 'm')).toBe(refusal);
+  expect(monitor.send('EVAL', '#!lua flags=no-writes\nreturn 1', 0)).toContain(':1\r\n');
+});
