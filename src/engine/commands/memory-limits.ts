@@ -179,6 +179,6 @@ export function mayHoldKeys(
 ): boolean {
   const { queryBufferBytes } = session.limits;
   if (heldBytes + count * HEAP_BYTES_PER_KEY + args.totalBytes <= queryBufferBytes) return true;
-  reply.error(MEMORY_ERRORS.keys(queryBufferBytes));
+  reply.limitError(MEMORY_ERRORS.keys(queryBufferBytes));
   return false;
 }

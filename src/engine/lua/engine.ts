@@ -61,8 +61,11 @@ export interface LuaFunction {
   readonly handle: number;
 }
 
-/** The result of a run. A reply is available unless the run is 'paused'; it is an error reply if the run 'failed'. */
-export type LuaOutcome = 'done' | 'failed' | 'paused';
+/**
+ * The result of a run. A reply is available unless the run is 'paused'. It is an error reply if the run 'failed', or if
+ * it failed after the memory limit had refused an allocation ('out-of-memory').
+ */
+export type LuaOutcome = 'done' | 'failed' | 'paused' | 'out-of-memory';
 
 export interface LuaOptions {
   readonly limitBytes: number;
@@ -96,7 +99,7 @@ interface Exports {
 /** redis.log truncates longer messages, as in Redis. */
 const MAX_LOGGED_BYTES = 1024;
 
-const OUTCOMES: readonly LuaOutcome[] = ['done', 'failed', 'paused'];
+const OUTCOMES: readonly LuaOutcome[] = ['done', 'failed', 'paused', 'out-of-memory'];
 const CHECKS = { 'go-on': 0, kill: 1, pause: 2 } as const;
 const ALLOWED = { no: 0, yes: 1, unknown: -1 } as const;
 

@@ -63,9 +63,11 @@ const EMPTY: Uint8Array = new Uint8Array(0);
 export class Link implements StreamHandler {
   readonly dialled: boolean;
   readonly address: string;
-  /** When the link came up, by `performance.now()`. */
+  /** When the link came up, by `performance.now()`; 0 if it never did. */
   upSinceMs = 0;
   identity: PeerIdentity | null = null;
+  /** The payload of the refusal frame that either side sent; null if there was none. */
+  refusal: string | null = null;
   inputBytes = 0;
   outputBytes = 0;
   readonly #stream: Stream;
@@ -148,6 +150,7 @@ export class Link implements StreamHandler {
 
   /** Sends `reason` to the peer and closes the link. */
   refuse(reason: string): void {
+    this.refusal = reason;
     this.#note(reason);
     this.#reader.stop();
     this.#queue(FRAME_REFUSED, utf8(reason));
@@ -202,14 +205,12 @@ export class Link implements StreamHandler {
   }
 
   #take(type: number, payload: Uint8Array): void {
-    if (this.#state === 'up') {
-      if (type === FRAME_PING) return;
-      if (type === FRAME_REFUSED) this.close(`refused: ${text(payload)}`);
-      else this.#owner.frame(this, type, payload);
-      return;
-    }
-    if (type === FRAME_REFUSED) this.close(`refused: ${text(payload)}`);
-    else if (type === FRAME_HELLO) this.#greeted(payload);
+    if (type === FRAME_REFUSED) {
+      this.refusal = text(payload);
+      this.close(`refused: ${this.refusal}`);
+    } else if (this.#state === 'up') {
+      if (type !== FRAME_PING) this.#owner.frame(this, type, payload);
+    } else if (type === FRAME_HELLO) this.#greeted(payload);
     else if (type === FRAME_CLIENT && !this.dialled) this.#owner.client(this, payload);
     else this.close('no hello');
   }

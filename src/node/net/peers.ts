@@ -61,8 +61,8 @@ export interface PeerEvents {
 const DIAL_TIMEOUT_MS = 2000;
 /** The maximum number of connections that have not sent a hello yet. */
 const MAX_GREETING = 256;
+/** The refusal of a duplicate link. It is part of the peer protocol, because the other member compares it. */
 const ANOTHER_LINK = 'another link is up';
-const REPLACED = 'replaced by a newer link';
 const REFUSED_REPEAT_MS = 60_000;
 const REFUSED_REMEMBERED = 256;
 
@@ -280,7 +280,7 @@ export class PeerLinks implements Peers, LinkOwner {
     const replaced = this.#links.get(identity.memberId);
     this.#links.set(identity.memberId, link);
     if (replaced !== undefined) this.#keepTraffic(replaced);
-    replaced?.close(REPLACED);
+    replaced?.close('replaced by a newer link');
     this.#targets.get(`${identity.shard}/${identity.name}`)?.reached();
     this.#events.linkUp(identity);
   }
@@ -301,7 +301,8 @@ export class PeerLinks implements Peers, LinkOwner {
       this.#events.linkDown(identity.memberId, reason);
       const known = this.#targets.get(`${identity.shard}/${identity.name}`);
       if (known !== undefined) this.#dialSoon(known);
-    } else if (!reason.endsWith(ANOTHER_LINK) && reason !== REPLACED) {
+    } else if (link.upSinceMs === 0 && link.refusal !== ANOTHER_LINK) {
+      // A link that was replaced or is a duplicate is no fault.
       this.#refused(link.address, reason);
     }
   }

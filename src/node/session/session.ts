@@ -394,6 +394,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
       const decoded = decoder.next();
       if (decoded === 'more') break;
       if (decoded === 'error') {
+        if (decoder.isOverLimit) host.statistics.queryCuts++;
         endByError(this, host, decoder.error);
         break;
       }

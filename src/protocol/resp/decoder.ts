@@ -100,6 +100,8 @@ export class RequestDecoder {
   readonly args = new Arguments();
   /** After 'error', the PROTOCOL_ERRORS text to reply with before closing. */
   error = '';
+  /** The error is that a request exceeded `requestBytes`. */
+  isOverLimit = false;
 
   /** The input being parsed is #source[#commandStart, #end), and it is parsed up to #at. */
   #source: Uint8Array = NONE;
@@ -478,7 +480,8 @@ export class RequestDecoder {
     const announced = begun ? this.#at - this.#commandStart + this.#bulkLength : 0;
     const bytes =
       Math.max(this.heldBytes, announced) + (begun ? this.args.count * ARGUMENT_BYTES : 0);
-    if (bytes > this.#limits.requestBytes) return this.#fail(PROTOCOL_ERRORS.requestTooBig);
+    this.isOverLimit = bytes > this.#limits.requestBytes;
+    if (this.isOverLimit) return this.#fail(PROTOCOL_ERRORS.requestTooBig);
     const wasteful = this.#own.length > OVERSIZED_BYTES && this.heldBytes < this.#own.length / 4;
     if (wasteful || !this.#held) this.#keep();
     return 'more';

@@ -54,6 +54,8 @@ export class ReplyWriter {
    * must discard that reply.
    */
   overflowed = false;
+  /** {@link limitError} was called since the buffer was cleared. */
+  hasLimitError = false;
   /** The connection's protocol; HELLO changes it. */
   protocol: 2 | 3 = 2;
   /** The limit of {@link length}. */
@@ -76,6 +78,7 @@ export class ReplyWriter {
   clear(): void {
     this.length = 0;
     this.overflowed = false;
+    this.hasLimitError = false;
     if (this.bytes.length > this.#keptBytes) this.#use(new Uint8Array(INITIAL_BYTES));
   }
 
@@ -151,6 +154,12 @@ export class ReplyWriter {
       ? text.replace(/[\r\n]+$/, '').replaceAll(/[\r\n]/g, ' ')
       : text;
     this.raw(utf8(`-${clean}\r\n`));
+  }
+
+  /** An error that a member with higher limits would not return. A following shard retries such a command. */
+  limitError(text: string): void {
+    this.hasLimitError = true;
+    this.error(text);
   }
 
   /** A 64-bit integer. */

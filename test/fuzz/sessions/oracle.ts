@@ -18,7 +18,6 @@ import { admittedCommands } from '#engine/commands/table.ts';
 import { clientNameStart, physicalDbOfKey, tableOf } from '#storage/keyspace/databases.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { Store } from '#storage/keyspace/store.ts';
-import { ERRORS } from '#protocol/resp/errors.ts';
 import { Runner } from '#node/session/runner.ts';
 import type { Member } from '#node/shard/member.ts';
 import { endOfReply } from './replies.ts';
@@ -111,7 +110,9 @@ function withChecks(spec: CommandSpec, prefix = ''): CommandSpec {
     const from = context.reply.length;
     const { scripts } = context as Runner;
     if (scripts.running && spec.name === SLOW_CALL) watcher?.scriptTakesLong();
-    if (scripts.running && spec.name === FATAL_CALL) scripts.end(ERRORS.scriptKilled);
+    if (scripts.running && spec.name === FATAL_CALL) {
+      scripts.kill(scripts.current?.functionName === null ? 'script' : 'function');
+    }
     watched(context, spec, () => run(context));
     checkReply(context, spec, fullName, from);
   };

@@ -33,7 +33,7 @@ function run(context: CommandContext): void {
   keyspace.visitFound(writer);
   try {
     writer.end();
-    if (writer.overflowed) reply.error(ERRORS.resultTooLarge);
+    if (writer.overflowed) reply.limitError(ERRORS.resultTooLarge);
     else if (payload.length === 0) reply.null();
     else reply.bulk(payload.bytes, 0, payload.length);
   } catch (error) {

@@ -36,10 +36,8 @@ function run(context: CommandContext): void {
     return;
   }
   const value = new LimitedValue(context);
-  const error = readNewValue(context, value);
-  if (error !== null) {
+  if (!readNewValue(context, value)) {
     keyspace.newValue.discard();
-    reply.error(error);
     return;
   }
   if (keyExists) keyspace.delete(bytes, start, end);
@@ -55,24 +53,31 @@ function run(context: CommandContext): void {
   reply.ok();
 }
 
-/** Builds the new value from the payload. Returns an error message, or null on success. */
-function readNewValue({ args, session }: CommandContext, value: LimitedValue): string | null {
+/** Builds the new value from the payload. Writes an error and returns false on failure. */
+function readNewValue({ args, reply, session }: CommandContext, value: LimitedValue): boolean {
   const { bytes } = args;
   const start = args.start(3);
   const end = args.end(3);
-  if (!isPayload(bytes, start, end)) return ERRORS.wrongPayload;
+  if (!isPayload(bytes, start, end)) {
+    reply.error(ERRORS.wrongPayload);
+    return false;
+  }
   try {
     readPayload(bytes, start, end, value, session.limits.bulkBytes);
+    return true;
   } catch (error) {
-    if (error instanceof DamagedError) return ERRORS.badData;
-    if (error instanceof UnsupportedValueError) {
-      const remedy = 'read the data on the source server and store it as a supported type';
-      return `${ERRORS.badData}: the payload holds ${error.message}, which Holdfast does not support; ${remedy}`;
-    }
-    if (error instanceof TooLargeError) return value.refusal ?? ERRORS.resultTooLarge;
-    throw error;
+    if (error instanceof TooLargeError) reply.limitError(value.refusal ?? ERRORS.resultTooLarge);
+    else reply.error(errorOfPayload(error));
+    return false;
   }
-  return null;
+}
+
+/** The reply for an exception that refuses a payload. Throws any other exception again. */
+function errorOfPayload(error: unknown): string {
+  if (error instanceof DamagedError) return ERRORS.badData;
+  if (!(error instanceof UnsupportedValueError)) throw error;
+  const remedy = 'read the data on the source server and store it as a supported type';
+  return `${ERRORS.badData}: the payload holds ${error.message}, which Holdfast does not support; ${remedy}`;
 }
 
 /** Parses the options. Writes an error and returns null if they are invalid. */

@@ -103,8 +103,8 @@ export function sortKey(context: CommandContext, readOnly: boolean): void {
   elements.clear(context);
   weights.clear(context);
   gather(context, type);
-  const order = elements.overflowed ? ERRORS.resultTooLarge : orderOf(context, options);
-  if (weights.overflowed) reply.error(ERRORS.resultTooLarge);
+  const order = elements.overflowed ? null : orderOf(context, options);
+  if (order === null || weights.overflowed) reply.limitError(ERRORS.resultTooLarge);
   else if (typeof order === 'string') reply.error(order);
   else {
     weights.release();
@@ -337,7 +337,7 @@ function store(
     }
   }
   if (results.overflowed) {
-    reply.error(ERRORS.resultTooLarge);
+    reply.limitError(ERRORS.resultTooLarge);
     return;
   }
   elements.release();

@@ -38,7 +38,7 @@ export function search(context: CommandContext, form: SearchForm): void {
   if (!options.read(context, form, found === 'found')) return;
   members.clear(context);
   if (found === 'found') gather(context);
-  if (members.overflowed) reply.error(ERRORS.resultTooLarge);
+  if (members.overflowed) reply.limitError(ERRORS.resultTooLarge);
   else if (keyspace.isReplicating && cutsTie()) reply.error(ERRORS.unspecifiedOrder);
   else if (options.storeAt > 0)
     store(context, ordered(), form.center === 'options' ? 'geosearchstore' : 'georadiusstore');

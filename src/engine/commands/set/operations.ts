@@ -32,7 +32,7 @@ export function replyWithMembers(context: CommandContext, operation: SetOperatio
   const { reply } = context;
   if (!findSources(context, 1, context.args.count)) return;
   gather(context, operation);
-  if (members.overflowed) reply.error(ERRORS.resultTooLarge);
+  if (members.overflowed) reply.limitError(ERRORS.resultTooLarge);
   else replyGathered(context);
   members.release();
 }
@@ -53,7 +53,7 @@ function replyGathered({ reply }: CommandContext): void {
 export function storeMembers(context: CommandContext, operation: SetOperation): void {
   if (!findSources(context, 2, context.args.count)) return;
   gather(context, operation);
-  if (members.overflowed) context.reply.error(ERRORS.resultTooLarge);
+  if (members.overflowed) context.reply.limitError(ERRORS.resultTooLarge);
   else if (mayStore(context, 1, members.count, members.byteLength))
     storeGathered(context, operation);
   members.release();

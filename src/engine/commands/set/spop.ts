@@ -50,7 +50,7 @@ function popMembers(context: CommandContext): void {
   const bytes = count > 1 ? (keyspace.memoryOfFound() * count) / keyspace.sets.size : 0;
   const { replyBytes } = context.session.limits;
   if (bytes > replyBytes) {
-    reply.error(MEMORY_ERRORS.reply(replyBytes));
+    reply.limitError(MEMORY_ERRORS.reply(replyBytes));
     return;
   }
   // Compact effects are smaller than the reply.

@@ -108,7 +108,7 @@ export class ScoredMembers {
 
   #refused({ reply }: CommandContext): boolean {
     if (!this.#members.overflowed) return false;
-    reply.error(ERRORS.resultTooLarge);
+    reply.limitError(ERRORS.resultTooLarge);
     return true;
   }
 

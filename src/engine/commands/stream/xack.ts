@@ -23,7 +23,7 @@ function run(context: CommandContext): void {
   const isSmall =
     keyspace.hasCompactEffects && args.length(2) * args.count <= context.session.limits.writeBytes;
   if (!isSmall && args.count - 3 > maxPendingChanges(context, 1, 2)) {
-    reply.error(ERRORS.tooManyForKey);
+    reply.limitError(ERRORS.tooManyForKey);
     return;
   }
   const { bytes } = args;

@@ -79,7 +79,7 @@ function run(context: CommandContext): void {
   while (idsEnd < args.count && parseId(args, idsEnd, id)) idsEnd++;
   if (!options.read(context, idsEnd)) return;
   if (idsEnd - 5 > maxPendingChanges(context, 1, 2)) {
-    reply.error(ERRORS.tooManyForKey);
+    reply.limitError(ERRORS.tooManyForKey);
     return;
   }
   if (!mayGrow(context)) return;

@@ -36,7 +36,7 @@ function run(context: CommandContext): void {
     return;
   }
   if (workingBytes(a.length, b.length) > context.session.limits.replyBytes) {
-    reply.error(ERRORS.resultTooLarge);
+    reply.limitError(ERRORS.resultTooLarge);
     return;
   }
   const common = longestCommonSubsequence(a, b);

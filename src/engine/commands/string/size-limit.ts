@@ -13,12 +13,12 @@ export const MAX_STRING_BYTES = 512 * 1024 * 1024;
 export function sizeAllowed(context: CommandContext, end: number, oldLength: number): boolean {
   const { node, reply, session } = context;
   if (end > node.settings.maxStringBytes) {
-    reply.error(ERRORS.stringTooLong);
+    reply.limitError(ERRORS.stringTooLong);
     return false;
   }
   if (end <= oldLength) return true;
   const { bulkBytes } = session.limits;
   if (end <= bulkBytes) return mayWrite(context, end - oldLength);
-  reply.error(MEMORY_ERRORS.string(bulkBytes));
+  reply.limitError(MEMORY_ERRORS.string(bulkBytes));
   return false;
 }

@@ -12,7 +12,7 @@
 #include "lualib.h"
 #include "shim.h"
 
-enum { DONE, FAILED, PAUSED };
+enum { DONE, FAILED, PAUSED, OUT_OF_MEMORY };
 
 int luaopen_cjson(lua_State *L), luaopen_struct(lua_State *L), luaopen_cmsgpack(lua_State *L), luaopen_bit(lua_State *L);
 
@@ -110,7 +110,10 @@ static void *allocate(void *unused, void *block, size_t old, size_t size) {
   if (size > old) {
     spend((int)(size >> 5));
     if (heap_used + (size - old) > pressure) collect_soon();
-    if (heap_used + (size - old) > allowed) return NULL;
+    if (heap_used + (size - old) > allowed) {
+      current.starved = 1;
+      return NULL;
+    }
   }
   void *moved = resize(block, old, size);
   if (moved) heap_used += size - old;
@@ -291,6 +294,7 @@ static int proceed(int arguments) {
   size_t most_reply_bytes = allowed;
   allowed = SIZE_MAX;
   int protocol = current.protocol;
+  int starved = current.starved || status == LUA_ERRMEM;
   current = (Run){0};
   if (status == 0 && killed) {
     /* The script caught the kill in its last line. */
@@ -307,7 +311,8 @@ static int proceed(int arguments) {
   leave(status);
   end_reply();
   if (status == LUA_ERRMEM) lua_gc(state, LUA_GCCOLLECT, 0);
-  return status == 0 ? DONE : FAILED;
+  if (status == 0) return DONE;
+  return starved ? OUT_OF_MEMORY : FAILED;
 }
 
 /* Stores the strings at ranges[0, count) of the `border` buffer in the table on top of the stack. */

@@ -75,6 +75,7 @@ char *digits(char *end, int64_t value);
 /* The state of the current run that api.c needs. */
 typedef struct {
   int running;  /* A script or function is running, so commands are allowed. */
+  int starved;  /* The memory limit has refused an allocation, even if the script caught the error. */
   int loading;  /* A library is loading, so functions can be registered. */
   int protocol; /* The RESP version (2 or 3) of the replies that redis.call converts. */
 } Run;

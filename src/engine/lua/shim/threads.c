@@ -96,7 +96,10 @@ void spend_on_call(lua_State *L) {
 }
 
 void check_buffer(lua_State *L, size_t bytes) {
-  if (bytes > allowed) luaL_error(L, "not enough memory");
+  if (bytes > allowed) {
+    current.starved = 1;
+    luaL_error(L, "not enough memory");
+  }
   spend(1);
 }
 

@@ -6,7 +6,7 @@
 import type { CommandEntry } from '#engine/commands/command-index.ts';
 import { checkPermissions, type DeniedAt, describeDenial } from '#engine/commands/permissions.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
-import { ERRORS, PROTOCOL_ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import { errorCode, unknownCommand } from '#node/session/checks.ts';
 import type { ClientState } from '#node/session/connection/client-state.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
@@ -116,7 +116,6 @@ export function endByError(
   const from = output.writer.length;
   output.writer.error(error);
   statistics.countError('ERR');
-  if (error === PROTOCOL_ERRORS.requestTooBig) statistics.queryCuts++;
   output.finish(from, LEAVES_AT_ONCE);
   session.closing = true;
 }

@@ -46,3 +46,15 @@ test('as in Redis, a monitor cannot write or publish through a script either', (
   expect(monitor.send('PUBLISH', 'channel', 'm')).toBe(refusal);
   expect(monitor.send('EVAL', '#!lua flags=no-writes\nreturn 1', 0)).toContain(':1\r\n');
 });
+
+test.each([
+  [ERRORS.lossBound, '$-1\r\n'],
+  [ERRORS.following, '$1\r\nv\r\n'],
+])('a script is rolled back only after a denial that clients retry: %s', (line, value) => {
+  const host = new TestHost();
+  const client = host.connect();
+  host.gate.admitWrite = () => (host.keyspace.effects.length > 0 ? { kind: 'denied', line } : null);
+  const script = "redis.call('SET', 'k', 'v') redis.call('SET', 'k', 'w')";
+  expect(client.send('EVAL', script, 0)).toContain(`-${line}`);
+  expect(client.send('GET', 'k')).toBe(value);
+});

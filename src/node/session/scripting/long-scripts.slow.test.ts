@@ -112,6 +112,17 @@ test('a script that collects replies until the interpreter is full is rolled bac
   expect(client.send('GET', 'k')).toBe('$3\r\nold\r\n');
 });
 
+test.each([
+  ["pcall(string.rep, 'x', 1e8) error('caught')", 'old'],
+  ["local t = {('x'):rep(1e6)} for i = 1, 9 do t = {t, t} end cjson.encode(t)", 'old'],
+  ["error('not enough memory')", 'new'],
+])('the memory limit decides the rollback, not the text of the error: %s', (body, value) => {
+  const { host, client } = start(0);
+  host.node.settings.set('maxmemory', '8mb');
+  expect(evaluate(host, client, `redis.call('SET', 'k', 'new') ${body}`)).toMatch(/^-ERR /);
+  expect(client.send('GET', 'k')).toBe(`$3\r\n${value}\r\n`);
+});
+
 test('a script that cannot be undone logs nothing of its unit, and the keyspace is reloaded', () => {
   const { host, client } = start();
   client.send('HSET', 'h', 'f', 'x'.repeat(5000));

@@ -56,14 +56,8 @@ const LARGE_ENGINE_BYTES = 16 * 1024 * 1024;
 /** The time is checked after a command with a larger reply. */
 const LARGE_REPLY_BYTES = 64 * 1024;
 
-/** Lua's fixed message for a failed allocation. A script may catch the error and raise the message again. */
-const INTERPRETER_FULL = /^ERR (?:user_\w+:\d+: )?not enough memory/;
-
-/** Clients retry after these errors, so a script that has already written is rolled back. */
-const TRANSIENT_REFUSALS: ReadonlySet<string> = new Set([
-  ERRORS.lossBound,
-  ERRORS.scriptMovingSlot,
-]);
+/** Clients retry after errors with these codes, so a script that has already written is rolled back. */
+const RETRIED_CODES: ReadonlySet<string> = new Set(['NOREPLICAS', 'TRYAGAIN']);
 
 const MINUS = 0x2d;
 const NO_ERROR = new Uint8Array();
@@ -111,6 +105,8 @@ export class ScriptRunner implements LuaHost {
   #engineBytesAtStart = 0;
   /** The error that the script is being ended with; null while it may continue. */
   #endedWith: string | null = null;
+  /** SCRIPT KILL or FUNCTION KILL has set {@link #endedWith}. */
+  #isKilled = false;
   /** The number of pushes from earlier commands in the same EXEC. */
   #pushesBefore = 0;
   /** The state of the keyspace when the script was paused. */
@@ -200,6 +196,7 @@ export class ScriptRunner implements LuaHost {
       keyspace.awaitedBatch = called.memory.seenBatch;
     }
     this.#endedWith = null;
+    this.#isKilled = false;
     this.#mayPause = !session.inTransaction;
     this.#pushesBefore = session.inTransaction ? this.#host.pushes.undecidedCount : 0;
     this.#engineBytesAtStart = call.engine.bytes.length;
@@ -256,6 +253,7 @@ export class ScriptRunner implements LuaHost {
   kill(kind: 'script' | 'function'): KillOutcome {
     if (this.#call === null) return 'no-script';
     if ((this.#call.called === null) !== (kind === 'script')) return 'other-kind';
+    if (this.#endedWith === null) this.#isKilled = true;
     this.end(ERRORS.scriptKilled);
     return 'killed';
   }
@@ -287,18 +285,13 @@ export class ScriptRunner implements LuaHost {
     this.#releaseMemory(call, outcome);
     if (this.#endedWith !== null) {
       // After a kill the interpreter's error also names the script and the line, as in Redis.
-      const isKill = this.#endedWith === ERRORS.scriptKilled;
-      const { bytes, replyStart, replyEnd } = engine;
-      this.#fail(isKill ? text(bytes, replyStart + 1, replyEnd - 2) : this.#endedWith);
+      this.#fail(this.#isKilled ? errorOf(engine) : this.#endedWith);
       return;
     }
-    if (outcome === 'failed' && this.#budget.hasWritten) {
-      const error = text(engine.bytes, engine.replyStart + 1, engine.replyEnd - 2);
-      // Redis has no such limit, so a script cannot be expected to be safe when it fails there.
-      if (INTERPRETER_FULL.test(error)) {
-        this.#fail(error);
-        return;
-      }
+    // Redis has no such limit, so a script cannot be expected to be safe when it fails there.
+    if (outcome === 'out-of-memory' && this.#budget.hasWritten) {
+      this.#fail(errorOf(engine));
+      return;
     }
     if (this.#repeatsError(engine)) {
       this.#host.statistics.uncountError(errorCode(engine.bytes, engine.replyStart));
@@ -313,9 +306,14 @@ export class ScriptRunner implements LuaHost {
    */
   #releaseMemory({ engine, called, discardEngine }: ScriptCall, outcome: LuaOutcome): void {
     const hasGrown = engine.bytes.length > Math.max(this.#engineBytesAtStart, LARGE_ENGINE_BYTES);
-    const discards = hasGrown && (called === null || outcome === 'failed');
-    if (discards) discardEngine();
-    if (discards || this.#endedWith === ERRORS.scriptTooLarge) this.#leftGarbage = true;
+    if (!hasGrown || (called !== null && outcome === 'done')) return;
+    discardEngine();
+    this.#leftGarbage = true;
+  }
+
+  #endAsTooLarge(): void {
+    this.end(ERRORS.scriptTooLarge);
+    this.#leftGarbage = true;
   }
 
   /** Whether the script's reply is the error that its last failed command returned. */
@@ -379,14 +377,15 @@ export class ScriptRunner implements LuaHost {
     } else {
       this.#host.statistics.rejected[entry.id]++;
       reply.error(refusal);
-      this.#host.statistics.countError(errorCode(reply.bytes, 0));
-      if (this.#budget.hasWritten && TRANSIENT_REFUSALS.has(refusal)) this.end(refusal);
+      const code = errorCode(reply.bytes, 0);
+      this.#host.statistics.countError(code);
+      if (this.#budget.hasWritten && RETRIED_CODES.has(code)) this.end(refusal);
     }
     if (reply.bytes[0] === MINUS) {
       this.#lastError = reply.bytes.slice(0, Math.min(reply.length - 2, LARGE_REPLY_BYTES));
       // The command itself refused to exceed the limits. Earlier writes are rolled back as if the script had exceeded
       // them.
-      if (session.exceededLimits && this.#budget.hasWritten) this.end(ERRORS.scriptTooLarge);
+      if (session.exceededLimits && this.#budget.hasWritten) this.#endAsTooLarge();
     }
     const isLarge = reply.length > LARGE_REPLY_BYTES;
     if (reply.overflowed || (isLarge && reply.length > this.limitBytes)) {
@@ -395,7 +394,7 @@ export class ScriptRunner implements LuaHost {
     }
     const pushedBytes = pushes.madeBytes - pushedBefore;
     if ((entry.isWrite || pushedBytes > 0) && !this.#budget.checkMemory(entry, pushedBytes)) {
-      this.end(ERRORS.scriptTooLarge);
+      this.#endAsTooLarge();
     }
     return this.#endedWith !== null || entry.mayTakeLong || isLarge;
   }
@@ -445,4 +444,9 @@ export class ScriptRunner implements LuaHost {
     for (let i = 0; i < 2 * count; i++) own[i] = ranges[at + i];
     return args;
   }
+}
+
+/** Returns the interpreter's error reply without the `-` and the line ending. */
+function errorOf({ bytes, replyStart, replyEnd }: LuaEngine): string {
+  return text(bytes, replyStart + 1, replyEnd - 2);
 }

@@ -27,7 +27,7 @@ import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection } from '#node/session/connection/connection.ts';
 import { Logins } from '#node/session/connection/logins.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
-import type { Denial, Refusal, ShardState, Shortage, WriteRules } from '#node/session/host.ts';
+import type { Refusal, ShardState, Shortage, WriteRules } from '#node/session/host.ts';
 import { ClientTracking } from '#node/session/push/client-tracking.ts';
 import { publishKeyEvents } from '#node/session/push/keyspace-notifications.ts';
 import { Monitors } from '#node/session/push/monitors.ts';
@@ -181,8 +181,6 @@ export class TestHost implements SessionHost, RunnerHost {
   loaded = true;
   /** The result of `gate.findShortage`. */
   shortage: Shortage | null = null;
-  /** The result of `gate.admitWrite`. */
-  denial: Denial | null = null;
   readonly gate: WriteRules = gateOf(this);
   overloaded = false;
   clusterMode = true;
@@ -506,7 +504,7 @@ function gateOf(host: TestHost): WriteRules {
     },
     pauseMode: null,
     allows: () => !host.runner.scripts.paused,
-    admitWrite: () => host.denial,
+    admitWrite: () => null,
     holdsWrites: () => false,
     findShortage: () => host.shortage,
   };

@@ -9,7 +9,6 @@ import { malformedUnit } from '#storage/following/unit.ts';
 import { DATABASE_COUNT } from '#storage/keyspace/databases.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { RequestDecoder } from '#protocol/resp/decoder.ts';
-import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
 import {
   checkCommand,
@@ -18,6 +17,7 @@ import {
   type Fault,
   findCommand,
 } from '#node/session/admission/rules.ts';
+import { errorCode } from '#node/session/checks.ts';
 import { PREFETCH_EVERY, prefetchKeys } from '#node/session/prefetch.ts';
 import { ReplicationSession } from '#node/session/replication-session.ts';
 import type { FollowingHost } from '#node/shard/clients/serving-view.ts';
@@ -120,26 +120,13 @@ export class ReplicatedCommands {
   }
 
   #failure(entry: CommandEntry, args: Arguments): FollowingRefusal {
-    const { bytes, length } = this.#reply;
+    const { bytes, length, hasLimitError } = this.#reply;
     const error = latin1(bytes, 1, Math.min(length - 2, MAX_ERROR_BYTES));
-    if (error.startsWith('OOM')) return new FollowingRefusal('OutOfMemory', error);
+    if (errorCode(bytes, 0) === 'OOM') return new FollowingRefusal('OutOfMemory', error);
     if (this.#session.exceededLimits) return writeTooLarge(this.#host);
-    if (this.#limitErrors().includes(error)) return new FollowingRefusal('TooLarge', error);
+    if (hasLimitError) return new FollowingRefusal('TooLarge', error);
     // The message reaches the cluster's status, so it must not quote a value.
     return refusal(args, error.replace(/'.*/s, '…'), this.#shownKeys(entry, args));
-  }
-
-  /** The errors that a member with higher limits does not return. */
-  #limitErrors(): string[] {
-    const { bulkBytes, queryBufferBytes, replyBytes } = this.#session.limits;
-    return [
-      ERRORS.stringTooLong,
-      ERRORS.resultTooLarge,
-      ERRORS.tooManyForKey,
-      MEMORY_ERRORS.string(bulkBytes),
-      MEMORY_ERRORS.keys(queryBufferBytes),
-      MEMORY_ERRORS.reply(replyBytes),
-    ];
   }
 }
 
