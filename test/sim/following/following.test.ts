@@ -95,7 +95,10 @@ test.each([10, 10_000])('a refused unit that replaced %i bytes is undone', (size
 
 test('replicated commands obey the limits on keys, and may delete a long key', () => {
   const target = new Target({ seed: 3 }).demote();
-  const long = 'k'.repeat((target.shard.ready().member?.host.limits.keyBytes ?? 0) + 1);
+  target.shard.ask(target.shard.ready(), ({ host }) => {
+    host.limits = { ...host.limits, keyBytes: 100 };
+  });
+  const long = 'k'.repeat(101);
   expect(target.apply(commands(`SET ${long} v`))).toMatch(/^TooLarge: ERR key name exceeds/);
   expect(target.apply(commands('SET k v', `DEL k ${long}`))).toBe('OK');
   expect(target.apply(commands(['SET', `${latin1(prefixOf(3))}k`, 'v']))).toMatch(
