@@ -6,30 +6,40 @@
  * delays replies but no writes (rule W5 in docs/internals/write-path.md).
  */
 import type { Migrations } from '#node/migration/migrations.ts';
-import type { Denial, Refusal, Shortage, Writing, WriteRules } from '#node/session/host.ts';
+import type {
+  Denial,
+  Refusal,
+  ShardState,
+  Shortage,
+  WriteRules,
+  Writing,
+} from '#node/session/host.ts';
+import type { Runner } from '#node/session/runner.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { Pause } from './clients/pause.ts';
 import { FOLLOWING, LOSS_BOUND, READ_ONLY } from './clients/refusals.ts';
-import type { ServingView } from './clients/serving-view.ts';
-import type { MemberState } from './member-state.ts';
-import type { MemberOptions } from './options.ts';
+import type { FollowingView } from './following/view.ts';
+import type { MemberOptions, ServingState } from './options.ts';
+import type { Batches } from './replication/batches.ts';
 import { LossBound } from './replication/loss-bound.ts';
 import { PARK } from './slots/routes.ts';
 
-export type GateMember = Pick<
-  MemberState,
-  'batches' | 'keyspace' | 'raft' | 'serves' | 'slotMigration' | 'state'
->;
-type GateHost = Pick<
-  ServingView,
-  | 'clientMemory'
-  | 'clock'
-  | 'following'
-  | 'maxmemoryBytes'
-  | 'overloaded'
-  | 'runner'
-  | 'search'
-  | 'turnMs'
->;
+export interface GateMember {
+  readonly state: ServingState;
+  /** The member is the primary, and no switchover or reload is in progress. */
+  readonly serves: boolean;
+  readonly keyspace: Keyspace;
+  readonly batches: Batches;
+  readonly raft: { majorityFreeBytes(): number };
+  readonly slotMigration: { readonly migrations: Migrations };
+}
+
+interface GateHost
+  extends Pick<ShardState, 'clientMemory' | 'clock' | 'overloaded' | 'search' | 'turnMs'> {
+  readonly following: FollowingView;
+  readonly maxmemoryBytes: number;
+  readonly runner: Pick<Runner, 'holdsCommands' | 'scripts'>;
+}
 
 /** A condition under which some writers must wait, even on a serving primary. */
 type Obstacle =

@@ -1,4 +1,4 @@
-/** Keeps the mode and deadline of CLIENT PAUSE. `#node/session/admission/pausing.ts` decides which commands it holds. */
+/** Keeps the mode and deadline of CLIENT PAUSE. `#node/session/admission/pausing.ts` selects the held commands. */
 export class Pause {
   /** Monotonic time, milliseconds. */
   #untilMs = 0;
