@@ -5,6 +5,7 @@
  * in {@link WAITS_FOR}, asks {@link WriteGate.allows}, and retries later. The gate does not check the lease, which
  * delays replies but no writes (rule W5 in docs/internals/write-path.md).
  */
+import { unreachable } from '#base/invariant.ts';
 import type { Migrations } from '#node/migration/migrations.ts';
 import type {
   Denial,
@@ -191,6 +192,8 @@ export class WriteGate implements WriteRules {
         return this.#migrations.keepsKeys;
       case 'slotsHeld':
         return this.holdsWrites(-1);
+      default:
+        return unreachable(obstacle);
     }
   }
 }

@@ -3,6 +3,7 @@
  * a followed database (`#node/shard/following/commands.ts`). Each check returns a code, which the caller turns into its
  * own kind of error. docs/internals/sessions.md#admission lists what each origin checks in addition.
  */
+import { unreachable } from '#base/invariant.ts';
 import type { CommandEntry, CommandIndex } from '#engine/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
 import type { CommandLimits } from '#engine/commands/memory-limits.ts';
@@ -74,6 +75,8 @@ export function errorOfFault(fault: Fault, limits: CommandLimits): string {
       return MEMORY_ERRORS.string(limits.bulkBytes);
     case 'longCommand':
       return ERRORS.commandTooLargeForScript;
+    default:
+      return unreachable(fault);
   }
 }
 
