@@ -43,7 +43,7 @@ interface GateHost
 }
 
 /** A condition under which some writers must wait, even on a serving primary. */
-type Obstacle =
+type Blocker =
   /** See {@link WriteGate.isLocked}. */
   | 'locked'
   /** Commands have held the thread for so long that further ones wait. */
@@ -64,10 +64,10 @@ type Obstacle =
   /** A slot migration holds the writes that affect all slots. */
   | 'slotsHeld';
 
-/** The obstacles to a write that runs as an execution unit, like a client's command. */
+/** The blockers to a write that runs as an execution unit, like a client's command. */
 const UNIT = ['locked', 'busy', 'lossNear', 'lossReached'] as const;
 
-/** The obstacles of each writer. All writers also need a primary without a switchover or reload in progress. */
+/** The blockers of each writer. All writers also need a primary without a switchover or reload in progress. */
 const WAITS_FOR = {
   /** The retry of parked commands, which are then routed again. */
   parkedCommands: ['busy', 'lossNear'],
@@ -83,7 +83,7 @@ const WAITS_FOR = {
   replication: [...UNIT, 'overloaded', 'backlog', 'clientPause'],
   migration: ['locked'],
   idleEntry: ['diskFull'],
-} as const satisfies Record<string, readonly Obstacle[]>;
+} as const satisfies Record<string, readonly Blocker[]>;
 
 export type Writer = keyof typeof WAITS_FOR;
 
@@ -124,7 +124,7 @@ export class WriteGate implements WriteRules {
 
   allows(writer: Writer, nowMs = this.#host.turnMs): boolean {
     if (!this.#member.serves) return false;
-    for (const obstacle of WAITS_FOR[writer]) if (this.#has(obstacle, nowMs)) return false;
+    for (const blocker of WAITS_FOR[writer]) if (this.#has(blocker, nowMs)) return false;
     return true;
   }
 
@@ -167,9 +167,9 @@ export class WriteGate implements WriteRules {
     this.othersHaveSpace = short && !othersShort;
   }
 
-  #has(obstacle: Obstacle, nowMs: number): boolean {
+  #has(blocker: Blocker, nowMs: number): boolean {
     const host = this.#host;
-    switch (obstacle) {
+    switch (blocker) {
       case 'locked':
         return this.isLocked;
       case 'busy':
@@ -193,7 +193,7 @@ export class WriteGate implements WriteRules {
       case 'slotsHeld':
         return this.holdsWrites(-1);
       default:
-        return unreachable(obstacle);
+        return unreachable(blocker);
     }
   }
 }
