@@ -5,14 +5,10 @@ import type { User } from '#api/kinds.ts';
 import { ANNOTATIONS, MANAGED_BY_GATEWAY } from '#api/names.ts';
 import type { Manifests } from '#local/manifest/manifest.ts';
 import { sha256 } from '#protocol/acl/sha256.ts';
-import { type NamedUser, planAcl } from '#operator/controllers/acl/plan.ts';
-import type { AppliedUsers } from '#operator/controllers/context.ts';
-import {
-  evaluateUser,
-  type Password,
-  type UserEvaluation,
-} from '#operator/controllers/user/evaluate.ts';
-import { planUser } from '#operator/controllers/user/plan.ts';
+import { type NamedUser, planAcl } from '#control/access/acl-plan.ts';
+import type { AppliedUsers } from '#control/access/acl-plan.ts';
+import { evaluateUser, type Password, type UserEvaluation } from '#control/access/evaluate-user.ts';
+import { planUser } from '#control/access/user-plan.ts';
 import { passwordProblem, passwordWarning } from '#control/resources/password.ts';
 import { keptUserNames, type ObservedAcl } from '#control/topology/settings.ts';
 import { announce, type PlaneContext, readSecrets } from './context.ts';

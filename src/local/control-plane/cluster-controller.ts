@@ -15,7 +15,7 @@ import type { ClusterDefinition } from '#local/definition.ts';
 import { type ClusterFiles, clusterFiles, DamagedFileError } from '#local/files.ts';
 import type { BackupSource } from '#local/member-access.ts';
 import { readState } from '#local/state.ts';
-import type { AppliedUsers } from '#operator/controllers/context.ts';
+import type { AppliedUsers } from '#control/access/acl-plan.ts';
 import { commandEvents, lastCommands } from '#operator/controllers/memorycluster/commands.ts';
 import { isSeeding } from '#control/topology/following/seeding.ts';
 import { keptUserNames } from '#control/topology/settings.ts';

@@ -1,14 +1,7 @@
 /** Writes the status of ParameterGroups and SubnetGroups with the operator's planners. */
 import type { ParameterGroup, SubnetGroup } from '#api/kinds.ts';
-import {
-  evaluateParameterGroup,
-  evaluateSubnetGroup,
-} from '#operator/controllers/groups/evaluate.ts';
-import {
-  type ObservedGroup,
-  planParameterGroup,
-  planSubnetGroup,
-} from '#operator/controllers/groups/plan.ts';
+import { evaluateParameterGroup, evaluateSubnetGroup } from '#control/groups/evaluate.ts';
+import { type ObservedGroup, planParameterGroup, planSubnetGroup } from '#control/groups/plan.ts';
 import { announce, type PlaneContext } from './context.ts';
 import { type FileStore, timestamp } from './file-store.ts';
 

@@ -11,7 +11,7 @@ import type { ScratchFolder } from '#local/backups/scratch-folder.ts';
 import type { ClusterDefinition } from '#local/definition.ts';
 import { newShardsOf } from '#local/member-access.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
-import { requiredEndOf, planStartMs } from '#operator/controllers/backup-job/recovery.ts';
+import { requiredEndOf, planStartMs } from '#control/snapshot/recovery-jobs.ts';
 import { recoveryPointOf } from '#control/topology/archive-status.ts';
 import { recoveryTarget } from '#control/topology/archiving.ts';
 import { type PlaneContext, runStoreJob } from './context.ts';

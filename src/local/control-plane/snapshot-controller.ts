@@ -12,21 +12,18 @@ import type { RecoveryTarget } from '#protocol/backup/archive-tasks.ts';
 import type { Report, Task } from '#protocol/backup/task.ts';
 import type { JobOptions, JobResult, OpenLocation } from '#local/backups/backup-job.ts';
 import { archiveLocationOf, DEFAULT_BACKUPS } from '#local/backups/location.ts';
-import { requiredEndOf, planStartMs } from '#operator/controllers/backup-job/recovery.ts';
-import {
-  exportedCondition,
-  verifiedCondition,
-} from '#operator/controllers/snapshot/backup-status.ts';
-import { backUp } from '#operator/controllers/snapshot/create.ts';
-import { exportRdb } from '#operator/controllers/snapshot/export.ts';
+import { requiredEndOf, planStartMs } from '#control/snapshot/recovery-jobs.ts';
+import { exportedCondition, verifiedCondition } from '#control/snapshot/backup-status.ts';
+import { backUp } from '#control/snapshot/create.ts';
+import { exportRdb } from '#control/snapshot/export.ts';
 import {
   COMPLETE,
   type ConditionOf,
   type Intent,
   type ObservedSnapshot,
   type Step,
-} from '#operator/controllers/snapshot/step.ts';
-import { verify } from '#operator/controllers/snapshot/verify.ts';
+} from '#control/snapshot/step.ts';
+import { verify } from '#control/snapshot/verify.ts';
 import { recoveryPointOf } from '#control/topology/archive-status.ts';
 import { recoveryTarget } from '#control/topology/archiving.ts';
 import type { ClusterController } from './cluster-controller.ts';

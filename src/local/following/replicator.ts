@@ -5,12 +5,9 @@ import { recordLocationOf, type ResolvedLocation } from '#local/backups/location
 import { type ClusterFiles, readText } from '#local/files.ts';
 import { REPLICATOR_MAIN } from '#local/programs.ts';
 import type { ProcessEvent } from '#local/supervisor.ts';
-import {
-  requestCutover,
-  requestReplicatorStatus,
-} from '#operator/controllers/memorycluster/following/requests.ts';
+import { requestCutover, requestReplicatorStatus } from '#clients/companion/replicator.ts';
 import type { ObservedFollowing } from '#control/topology/following/inputs.ts';
-import type { CutoverStep } from '#control/topology/following/requests.ts';
+import type { CutoverStep } from '#protocol/replicator/status.ts';
 import type { ReplicatorConfig } from '#protocol/replicator/config.ts';
 import { grantSource, type ResolvedSource } from './source.ts';
 

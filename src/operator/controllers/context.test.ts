@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { Cache } from '#kube/cache.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { clustersOfUser, INDEX, WATCHED } from './context.ts';
-import type { AppliedUsers, Caches } from './context.ts';
+import type { Caches } from './context.ts';
+import type { AppliedUsers } from '#control/access/acl-plan.ts';
 
 function object(kind: string, name: string): KubeObject {
   return { apiVersion: 'holdfast.dev/v1alpha1', kind, metadata: { name, namespace: 'app' } };

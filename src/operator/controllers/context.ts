@@ -1,5 +1,4 @@
 /** Defines the context that all controllers share: the API client, the caches, the metrics and the work queues. */
-import type { UserSetting } from '#protocol/admin/wire.ts';
 import type { Kind, ResourceOf } from '#api/kinds.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import type { Parsed } from '#api/schema/parse.ts';
@@ -12,6 +11,7 @@ import type { KubeObject } from '#kube/object.ts';
 import type { Metrics } from '#operator/runtime/metrics.ts';
 import type { Finalizers, OperatorLog } from '#operator/runtime/operator-process.ts';
 import type { Recorder } from '#operator/runtime/recorder.ts';
+import type { AppliedUsers } from '#control/access/acl-plan.ts';
 import type { TokenOptions } from './memorycluster/security/token-keys.ts';
 import type { SecretReader } from './secrets.ts';
 
@@ -54,17 +54,6 @@ export interface ControllerEnv {
   /** The egress rules by which backup jobs reach object stores. If absent, they may connect anywhere. */
   readonly backupEgress?: readonly object[] | undefined;
   readonly tokens?: TokenOptions | undefined;
-}
-
-export interface AppliedUsers {
-  readonly aclName: string;
-  /** True if every member has applied the users. */
-  readonly applied: boolean;
-  readonly userNames: readonly string[];
-  /** The users of the last settings that every member was seen to have applied. */
-  readonly confirmed?: readonly UserSetting[];
-  /** Users that a member rejected, by user name. Each value has the member's name and the reason. */
-  readonly refused: Readonly<Record<string, string>>;
 }
 
 /** The names of indexes on the caches. */

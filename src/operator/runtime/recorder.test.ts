@@ -1,7 +1,8 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { KubeClient } from '#kube/client.ts';
 import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
-import { type EventInput, Recorder } from './recorder.ts';
+import { Recorder } from './recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
 
 const EVENT: EventInput = {
   type: 'Normal',

@@ -9,22 +9,8 @@ import { PATCH } from '#kube/client.ts';
 import { errorCode, isNotFound } from '#kube/errors.ts';
 import { pathOf } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
+import type { EventInput } from '#control/status/event.ts';
 import { microTime } from './election.ts';
-
-export interface EventInput {
-  readonly type: 'Normal' | 'Warning';
-  /** CamelCase, stable. */
-  readonly reason: string;
-  /** What the operator was doing, CamelCase. */
-  readonly action: string;
-  /** The human-readable message; at most 1024 bytes. */
-  readonly note: string;
-  /**
-   * Identifies the occurrence, for deduplication. For an action that several reconciles may plan, it is the UID of the
-   * action's target. If it is absent, the Event reports a status change, and the object's resourceVersion is used.
-   */
-  readonly occasion?: string;
-}
 
 /** The state of a group of identical Events. */
 interface Written {

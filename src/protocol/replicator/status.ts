@@ -84,3 +84,6 @@ export type CutoverResult =
       readonly isFenced?: true;
     }
   | ({ readonly result: 'waiting' | 'refused' } & Problem);
+
+/** A request to the replicator. Both steps that set a fence also run the cutover check. */
+export type CutoverStep = 'check' | 'fence' | 'fence-if-idle' | 'unfence';

@@ -6,6 +6,7 @@ import { FENCE, FORCE, NO_FENCE, REQUEST_TIMEOUT_MS } from '#api/follow/status.t
 import type { FollowStatus } from '#api/follow/status.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import type { CutoverCheck } from '#protocol/replicator/status.ts';
+import type { CutoverStep } from '#protocol/replicator/status.ts';
 import { blockerOf, whyNotDemotable } from './blockers.ts';
 import { isUnpromoted, replicatorOf, statesOf } from './inputs.ts';
 import type { FollowCommand, FollowInputs } from './inputs.ts';
@@ -24,9 +25,6 @@ export interface RequestStep {
   /** Set if the command has ended: the reason for its refusal, or '' if it is done. */
   readonly refusal?: string;
 }
-
-/** A request to the replicator. Both steps that set a fence also run the cutover check. */
-export type CutoverStep = 'check' | 'fence' | 'fence-if-idle' | 'unfence';
 
 /** Returns the request that must precede the next plan. A fence is removed after its promotion has failed. */
 export function cutoverStep(

@@ -1,10 +1,11 @@
 /** Reconciles ACL resources: updates their status, and enqueues the clusters that use an ACL when it is deleted. */
 import type { AclStatus } from '#api/acl.ts';
 import { INDEX, parsed } from '#operator/controllers/context.ts';
-import type { AppliedUsers, ControllerEnv } from '#operator/controllers/context.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
+import type { AppliedUsers } from '#control/access/acl-plan.ts';
 import { observeUser } from '#operator/controllers/user/observe.ts';
-import { planAcl } from './plan.ts';
-import type { NamedUser } from './plan.ts';
+import { planAcl } from '#control/access/acl-plan.ts';
+import type { NamedUser } from '#control/access/acl-plan.ts';
 
 export class AclController {
   readonly #env: ControllerEnv;

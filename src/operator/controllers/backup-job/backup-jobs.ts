@@ -25,7 +25,6 @@ import {
   hasEnded,
   hasSucceeded,
   initFailure,
-  isRefusedTarget,
   isRunning,
   lastActivity,
   lastReport,
@@ -34,7 +33,9 @@ import {
   stopping,
   unscheduled,
 } from './job-state.ts';
-import type { ObservedBackupJob, Repair, Result, StopPod } from './job-state.ts';
+import { isRefusedTarget } from '#control/snapshot/job-state.ts';
+import type { ObservedBackupJob, Repair, StopPod } from './job-state.ts';
+import type { Result } from '#control/snapshot/job-state.ts';
 import { whyLost } from './lost-pod.ts';
 import { NO_PROGRESS_MS, ProgressTracker, STOP_AFTER_MS } from './progress-tracker.ts';
 

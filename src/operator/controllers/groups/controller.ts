@@ -4,8 +4,8 @@ import type { SubnetTable } from '#api/subnet-group.ts';
 import { listAt } from '#kube/object.ts';
 import { parsed } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
-import { evaluateParameterGroup, evaluateSubnetGroup } from './evaluate.ts';
-import { planParameterGroup, planSubnetGroup } from './plan.ts';
+import { evaluateParameterGroup, evaluateSubnetGroup } from '#control/groups/evaluate.ts';
+import { planParameterGroup, planSubnetGroup } from '#control/groups/plan.ts';
 import { clustersOfGroup, type GroupKind } from './references.ts';
 
 export class GroupController {

@@ -6,7 +6,7 @@
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { COMMANDS } from '#api/names.ts';
 import { contentHash } from '#control/resources/content-hash.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
 import type { Action, CommandRun } from './actions.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { Observed } from './observed.ts';

@@ -15,10 +15,7 @@ import type { ArchiverStatus } from '#protocol/backup/archiver.ts';
 import type { ObservedFollowing } from '#control/topology/following/inputs.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ObservedBackupJob } from '#operator/controllers/backup-job/job-state.ts';
-import type {
-  ParameterGroupEvaluation,
-  SubnetGroupEvaluation,
-} from '#operator/controllers/groups/evaluate.ts';
+import type { ParameterGroupEvaluation, SubnetGroupEvaluation } from '#control/groups/evaluate.ts';
 import type { NodeTypes } from '#control/resources/memory.ts';
 import type { PodResources } from './scheduling/placeholder-pod.ts';
 import type { ObservedNode } from '#control/topology/eligible-nodes.ts';

@@ -4,7 +4,7 @@
  * name is probably a misspelling. Pure.
  */
 import { checkParameters, effectiveParameters } from '#protocol/config/parameters.ts';
-import { PARAMETER_NAMES } from '#operator/controllers/groups/evaluate.ts';
+import { PARAMETER_NAMES } from '#control/groups/evaluate.ts';
 import { LOG_RETENTION_PARAMETER } from '#control/topology/archiving.ts';
 import type { Observed } from './observed.ts';
 

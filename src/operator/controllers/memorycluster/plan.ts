@@ -6,7 +6,7 @@
 import type { MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
 import type { ConditionValue } from '#api/schema/blocks.ts';
 import type { ClusterContext } from '#control/resources/manifest.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
 import { phaseOf } from './actions.ts';
 import type { Action } from './actions.ts';
 import { archiveEvents, archiverActions, reportArchive } from './archive/archiver-plan.ts';

@@ -10,18 +10,18 @@ import type { KubeObject } from '#kube/object.ts';
 import { stringAt } from '#kube/object.ts';
 import { BackupJobs, NO_BACKUP_JOB } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { needsOtherPod } from '#operator/controllers/backup-job/job-state.ts';
-import type { BackupJobState } from '#operator/controllers/backup-job/job-state.ts';
+import type { BackupJobState } from '#control/snapshot/job-state.ts';
 import { parsed } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import type { OperatorConfig } from '#operator/controllers/memorycluster/observed.ts';
 import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
 import { podHash, senderReference, taskHash } from '#control/resources/backup-job.ts';
 import type { BackupJobRequest, PodInputs } from '#control/resources/backup-job.ts';
-import { planSnapshot } from './plan.ts';
-import type { SnapshotPlan } from './plan.ts';
-import type { ObservedSnapshot, JobInput } from './step.ts';
-import { clusterNameOf, nextTask, podSettingsOf } from './task.ts';
-import type { SnapshotTask } from './task.ts';
+import { planSnapshot } from '#control/snapshot/plan.ts';
+import type { SnapshotPlan } from '#control/snapshot/plan.ts';
+import type { ObservedSnapshot, JobInput } from '#control/snapshot/step.ts';
+import { clusterNameOf, nextTask, podSettingsOf } from '#control/snapshot/task.ts';
+import type { SnapshotTask } from '#control/snapshot/task.ts';
 
 const TASKS: readonly SnapshotTask[] = [
   'backup',

@@ -3,12 +3,12 @@ import { expect, test } from 'vitest';
 import { parseManifest } from '#api/schema/parse.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
 import type { Manifest } from '#protocol/backup/manifest.ts';
-import type { BackupJobState } from '#operator/controllers/backup-job/job-state.ts';
+import type { BackupJobState } from '#control/snapshot/job-state.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import { serving } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { planSnapshot } from './plan.ts';
-import type { SnapshotPlan } from './plan.ts';
-import type { ObservedSnapshot } from './step.ts';
+import { planSnapshot } from '#control/snapshot/plan.ts';
+import type { SnapshotPlan } from '#control/snapshot/plan.ts';
+import type { ObservedSnapshot } from '#control/snapshot/step.ts';
 
 const NOW = '2026-01-01T03:00:00.000Z';
 const LATER = '2026-01-01T03:10:00.000Z';

@@ -9,7 +9,7 @@ import { clustersOfUser, INDEX, parsed } from '#operator/controllers/context.ts'
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { cleanUpGatewaySecrets } from './gateway-secrets.ts';
 import { observeUser } from './observe.ts';
-import { planUser } from './plan.ts';
+import { planUser } from '#control/access/user-plan.ts';
 
 /** Poll interval for password changes, because Secrets are not watched. */
 const POLL_INTERVAL_MS = 30_000;

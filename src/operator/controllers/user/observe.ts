@@ -7,8 +7,8 @@ import { parsed } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { REFERENCED_SECRET_MS, secretBytes } from '#operator/controllers/secrets.ts';
 import { passwordWarning, passwordProblem } from '#control/resources/password.ts';
-import { evaluateUser } from './evaluate.ts';
-import type { Password, UserEvaluation } from './evaluate.ts';
+import { evaluateUser } from '#control/access/evaluate-user.ts';
+import type { Password, UserEvaluation } from '#control/access/evaluate-user.ts';
 
 /** Evaluates the User `object` with the current content of its Secrets. */
 export async function observeUser(

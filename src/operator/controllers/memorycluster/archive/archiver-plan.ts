@@ -13,7 +13,7 @@ import {
 } from '#operator/controllers/memorycluster/companions/inputs.ts';
 import { clusterAccess } from '#control/resources/backup-job.ts';
 import { accessTo, withIdentity } from '#control/resources/backup-location.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
 import { archiveCondition, archiveHealth } from '#control/topology/archive-status.ts';
 import type { ArchiveCondition, ArchiveHealth } from '#control/topology/archive-status.ts';
 import { archiverOptions } from '#control/topology/archiving.ts';

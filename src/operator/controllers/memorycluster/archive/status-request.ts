@@ -9,7 +9,7 @@ import {
   records,
   requestJson,
   text,
-} from '#operator/controllers/memorycluster/companions/request.ts';
+} from '#clients/companion/request.ts';
 
 const isSplitCheck = record({ epoch: Number.isSafeInteger, split: text() });
 const isStatus = record({

@@ -7,7 +7,7 @@ import { ANNOTATIONS, FINALIZERS, identityConfigMapName } from '#api/names.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import { fieldAt } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
 import {
   archivePause,
   archiveWaitMs,

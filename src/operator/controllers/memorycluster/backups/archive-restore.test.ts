@@ -5,7 +5,7 @@ import type { Manifest } from '#protocol/backup/manifest.ts';
 import type { Task } from '#protocol/backup/task.ts';
 import { fieldAt } from '#kube/object.ts';
 import { NO_BACKUP_JOB } from '#operator/controllers/backup-job/backup-jobs.ts';
-import type { BackupJobState, Result } from '#operator/controllers/backup-job/job-state.ts';
+import type { BackupJobState, Result } from '#control/snapshot/job-state.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
 import {

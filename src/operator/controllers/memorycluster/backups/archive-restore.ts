@@ -9,20 +9,20 @@ import { describeLocation, hasLocation, isEncrypted } from '#api/backups.ts';
 import type { BackupLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import type { BackupJobState } from '#operator/controllers/backup-job/job-state.ts';
+import type { BackupJobState } from '#control/snapshot/job-state.ts';
 import {
   requiredEndOf,
   planJob,
   planStartMs,
   replayJob,
   toleratingLag,
-} from '#operator/controllers/backup-job/recovery.ts';
+} from '#control/snapshot/recovery-jobs.ts';
 import type { Observed, RestoreState } from '#operator/controllers/memorycluster/observed.ts';
 import { podSettings, taskHash } from '#control/resources/backup-job.ts';
 import { accessTo, withIdentity } from '#control/resources/backup-location.ts';
 import { identitiesOf } from '#control/resources/backup-pod.ts';
 import type { ClusterContext } from '#control/resources/manifest.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
 import { describeRecoveryPoint, recoveryPointOf } from '#control/topology/archive-status.ts';
 import { recoveryTarget } from '#control/topology/archiving.ts';
 import type { RestoreRequest, Restoration } from './restoration.ts';

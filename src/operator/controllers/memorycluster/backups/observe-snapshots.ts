@@ -1,10 +1,11 @@
 /** Reads a cluster's Snapshots from the cache, including the one that `finalSnapshotName` names. */
-import { ANNOTATIONS, LABELS } from '#api/names.ts';
+import { ANNOTATIONS } from '#api/names.ts';
 import { fieldAt, keyOf, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { INDEX } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import type { SnapshotSummary } from '#operator/controllers/memorycluster/observed.ts';
+import { sourceOf } from '#control/snapshot/task.ts';
 
 export function observeSnapshots(
   { caches }: ControllerEnv,
@@ -43,10 +44,4 @@ function summarize(snapshot: KubeObject): SnapshotSummary {
     verifiedAt: stringAt(snapshot, 'status', 'verifiedAt'),
     verification: conditionOf('Verified'),
   };
-}
-
-/** Returns whether a Snapshot with these labels is manual, automated or final. */
-export function sourceOf(labels: Readonly<Record<string, string>> = {}): SnapshotSummary['source'] {
-  const source = labels[LABELS.source];
-  return source === 'automated' || source === 'final' ? source : 'manual';
 }

@@ -3,10 +3,8 @@
  */
 import { expect, test } from 'vitest';
 import type { InitialSnapshot } from '#protocol/admin/wire.ts';
-import type {
-  BackupJobState,
-  ObservedBackupJob,
-} from '#operator/controllers/backup-job/job-state.ts';
+import type { ObservedBackupJob } from '#operator/controllers/backup-job/job-state.ts';
+import type { BackupJobState } from '#control/snapshot/job-state.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type {
   ObservedMember,

@@ -1,6 +1,6 @@
 /** Builds the Events of a following cluster. Pure. */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
 import { needsIntervention } from '#control/topology/following/condition.ts';
 
 /** Returns an Event for a forced promotion, and for a new reason of the condition `Following`. */

@@ -16,11 +16,12 @@ import { REFERENCED_SECRET_MS, secretText } from '#operator/controllers/secrets.
 import { SPOOL_KEY_FILE } from '#control/resources/companion.ts';
 import { isUnpromoted, NOTHING_OBSERVED } from '#control/topology/following/inputs.ts';
 import type { ObservedFollowing } from '#control/topology/following/inputs.ts';
-import { type CutoverStep, cutoverStep } from '#control/topology/following/requests.ts';
+import { cutoverStep } from '#control/topology/following/requests.ts';
+import type { CutoverStep } from '#protocol/replicator/status.ts';
 import { parseMemberName } from '#control/topology/members.ts';
 import { primaryOf } from '#control/topology/shard.ts';
 import type { CutoverCheck, ReplicatorStatus } from '#protocol/replicator/status.ts';
-import { requestCutover, requestReplicatorStatus } from './requests.ts';
+import { requestCutover, requestReplicatorStatus } from '#clients/companion/replicator.ts';
 
 export type FollowedCluster = Pick<
   Observed,

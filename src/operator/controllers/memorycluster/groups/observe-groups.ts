@@ -6,10 +6,7 @@ import { DEFAULT_SUBNET_GROUP, type SubnetTable } from '#api/subnet-group.ts';
 import { errorMessage } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { type ControllerEnv, parsed } from '#operator/controllers/context.ts';
-import {
-  evaluateParameterGroup,
-  evaluateSubnetGroup,
-} from '#operator/controllers/groups/evaluate.ts';
+import { evaluateParameterGroup, evaluateSubnetGroup } from '#control/groups/evaluate.ts';
 import { GROUP_FIELDS, type GroupKind } from '#operator/controllers/groups/references.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 

@@ -5,7 +5,7 @@
 import { truncatedList } from '#api/truncated-list.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
 import type { MembershipStep } from '#control/topology/membership.ts';
 import { isReshaping } from '#control/topology/shard.ts';
 import type { ShardView } from '#control/topology/shard.ts';

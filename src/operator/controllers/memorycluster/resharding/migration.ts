@@ -14,7 +14,7 @@ import type { ClusterView } from '#operator/controllers/memorycluster/cluster-vi
 import { SLOTS_WAIT } from '#operator/controllers/memorycluster/rollout/exclusion.ts';
 import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
 import { primaryHost } from '#control/resources/services.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
 
 type Progress = NonNullable<MemoryClusterStatus['pendingUpdates']>['resharding'];
 

@@ -3,7 +3,7 @@
  * decide whether they must wait for restarts.
  */
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
 
 /** Whether the members' next pods can be scheduled; see scheduling/placeholder-plan.ts. */
 export interface SchedulingPlan {

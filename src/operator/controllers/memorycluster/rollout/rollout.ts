@@ -16,7 +16,7 @@ import {
   wantedHash,
 } from '#operator/controllers/memorycluster/objects.ts';
 import { planScheduling } from '#operator/controllers/memorycluster/scheduling/placeholder-plan.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
 import type { Member } from '#control/topology/members.ts';
 import { nextRolloutStep } from '#control/topology/rollout.ts';
 import type { RolloutMember } from '#control/topology/rollout.ts';

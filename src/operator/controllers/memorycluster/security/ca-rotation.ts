@@ -15,7 +15,7 @@ import type { ClusterView } from '#operator/controllers/memorycluster/cluster-vi
 import { newCommands, refusalText } from '#operator/controllers/memorycluster/commands.ts';
 import type { EndedCommand, GivenCommand } from '#operator/controllers/memorycluster/commands.ts';
 import type { CaName, ObservedCa } from '#operator/controllers/memorycluster/observed.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
 import { isPublished, membersBehind } from './loaded-certificates.ts';
 
 const DAY_MS = 86_400_000;

@@ -12,7 +12,7 @@ import {
   VOLUME_ELSEWHERE,
 } from '#operator/controllers/memorycluster/membership/placement.ts';
 import type { ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
 import type { Member } from '#control/topology/members.ts';
 import { usableZones } from '#control/topology/zones.ts';
 

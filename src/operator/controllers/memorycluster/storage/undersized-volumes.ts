@@ -24,7 +24,7 @@ import type { ApplyError } from '#operator/controllers/memorycluster/observed.ts
 import { areHealthy } from '#operator/controllers/memorycluster/rollout/exclusion.ts';
 import type { OperationsPlan } from '#operator/controllers/memorycluster/rollout/requested-operations.ts';
 import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
 import type { Member } from '#control/topology/members.ts';
 import { nextRolloutStep } from '#control/topology/rollout.ts';
 import { isReshaping } from '#control/topology/shard.ts';

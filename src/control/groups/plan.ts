@@ -8,7 +8,7 @@ import type { ParameterGroupStatus } from '#api/parameter-group.ts';
 import type { ConditionValue } from '#api/schema/blocks.ts';
 import type { SubnetGroupStatus } from '#api/subnet-group.ts';
 import { truncatedList } from '#api/truncated-list.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
 import type { GroupProblem, ParameterGroupEvaluation, SubnetGroupEvaluation } from './evaluate.ts';
 
 /** The limits of the status schema. */

@@ -4,12 +4,11 @@
 import type { BackupPods } from '#api/backup-pods.ts';
 import { hasLocation } from '#api/backups.ts';
 import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
-import type { BackupTaskKind } from '#api/names.ts';
+import { type BackupTaskKind, LABELS } from '#api/names.ts';
 import { hasTarget } from '#api/point-in-time.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import type { BackupTask, CopyTask } from '#protocol/backup/task.ts';
 import { parseSlotRange } from '#base/slot.ts';
-import { sourceOf } from '#operator/controllers/memorycluster/backups/observe-snapshots.ts';
 import { clusterAccess, podSettings } from '#control/resources/backup-job.ts';
 import { accessTo, withIdentity } from '#control/resources/backup-location.ts';
 import { identitiesOf, type Locations } from '#control/resources/backup-pod.ts';
@@ -171,4 +170,10 @@ export function existingBackupJobInput(
   // The job may hold a whole backup part in memory, because a part can be one large value.
   const heldBytes = Math.max(0, ...shards.map(({ sizeBytes }) => sizeBytes));
   return { task: { task, ...at, version: RDB_VERSION }, backups, heldBytes };
+}
+
+/** Returns whether a Snapshot with these labels is manual, automated or final. */
+export function sourceOf(labels: Readonly<Record<string, string>> = {}): BackupTask['source'] {
+  const source = labels[LABELS.source];
+  return source === 'automated' || source === 'final' ? source : 'manual';
 }

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { parseManifest } from '#api/schema/parse.ts';
-import { evaluateUser } from './evaluate.ts';
-import type { Password } from './evaluate.ts';
-import { planUser } from './plan.ts';
+import { evaluateUser } from './evaluate-user.ts';
+import type { Password } from './evaluate-user.ts';
+import { planUser } from './user-plan.ts';
 
 const NOW = '2026-01-01T00:00:00Z';
 const OK: Password = { state: 'ok', sha256: 'aa' };

@@ -3,12 +3,7 @@ import { hasLocation } from '#api/backups.ts';
 import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import type { RecoveryTarget } from '#protocol/backup/archive-tasks.ts';
-import {
-  requiredEndOf,
-  planJob,
-  planStartMs,
-  replayJob,
-} from '#operator/controllers/backup-job/recovery.ts';
+import { requiredEndOf, planJob, planStartMs, replayJob } from './recovery-jobs.ts';
 import { podSettings } from '#control/resources/backup-job.ts';
 import { withIdentity } from '#control/resources/backup-location.ts';
 import type { JobInput } from './step.ts';

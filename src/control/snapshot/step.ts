@@ -7,7 +7,7 @@ import type { SNAPSHOT_CONDITIONS } from '#api/conditions/snapshot.ts';
 import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
-import type { BackupJobState } from '#operator/controllers/backup-job/job-state.ts';
+import type { BackupJobState } from './job-state.ts';
 import type { BackupJobRequest } from '#control/resources/backup-job.ts';
 
 export interface ObservedSnapshot {

@@ -4,9 +4,9 @@ import type { USER_CONDITIONS } from '#api/conditions/access.ts';
 import { mergeConditions } from '#api/conditions/conditions.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import type { UserStatus } from '#api/user.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
 import { hasOtherVersion } from '#control/topology/settings.ts';
-import type { UserIntent, UserEvaluation } from './evaluate.ts';
+import type { UserIntent, UserEvaluation } from './evaluate-user.ts';
 
 export interface ObservedUser {
   readonly generation: number;

@@ -5,7 +5,7 @@ import type { RecoveryPoint } from '#api/point-in-time.ts';
 import { roundBytes } from '#api/schema/quantity.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
 import { type Manifest, totalsOf } from '#protocol/backup/manifest.ts';
-import { toleratingLag } from '#operator/controllers/backup-job/recovery.ts';
+import { toleratingLag } from './recovery-jobs.ts';
 import { recoveryPointOf } from '#control/topology/archive-status.ts';
 import { recoveryTarget } from '#control/topology/archiving.ts';
 import { pastTimeJobInput } from './past-time.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { parseManifest } from '#api/schema/parse.ts';
-import type { AppliedUsers } from '#operator/controllers/context.ts';
-import { planAcl } from './plan.ts';
-import type { NamedUser, ObservedAcl } from './plan.ts';
+import type { AppliedUsers } from './acl-plan.ts';
+import { planAcl } from './acl-plan.ts';
+import type { NamedUser, ObservedAcl } from './acl-plan.ts';
 
 const NOW = '2026-01-01T00:00:00Z';
 

@@ -1,17 +1,8 @@
 /** Requests a replicator's status, its cutover check and the fence of its source. */
 import { createHash } from 'node:crypto';
-import {
-  type Check,
-  oneOf,
-  orNull,
-  record,
-  records,
-  requestJson,
-  text,
-} from '#operator/controllers/memorycluster/companions/request.ts';
-import type { CutoverStep } from '#control/topology/following/requests.ts';
+import { type Check, oneOf, orNull, record, records, requestJson, text } from './request.ts';
 import { FENCE_TOKEN_PREFIX } from '#protocol/replicator/config.ts';
-import type { CutoverCheck, ReplicatorStatus } from '#protocol/replicator/status.ts';
+import type { CutoverCheck, CutoverStep, ReplicatorStatus } from '#protocol/replicator/status.ts';
 
 const isCount: Check = (value) => typeof value === 'number' && value >= 0;
 const ORIGIN = { clusterId: text(), epoch: isCount };

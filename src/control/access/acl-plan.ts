@@ -7,8 +7,20 @@ import type { Acl } from '#api/kinds.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import { truncatedList } from '#api/truncated-list.ts';
-import type { AppliedUsers } from '#operator/controllers/context.ts';
-import type { EventInput } from '#operator/runtime/recorder.ts';
+import type { EventInput } from '#control/status/event.ts';
+import type { UserSetting } from '#protocol/admin/wire.ts';
+
+/** The users of one cluster. */
+export interface AppliedUsers {
+  readonly aclName: string;
+  /** True if every member has applied the users. */
+  readonly applied: boolean;
+  readonly userNames: readonly string[];
+  /** The users of the last settings that every member was seen to have applied. */
+  readonly confirmed?: readonly UserSetting[];
+  /** Users that a member rejected, by user name. Each value has the member's name and the reason. */
+  readonly refused: Readonly<Record<string, string>>;
+}
 
 /** The state of a user that the ACL lists. */
 export type NamedUser = 'missing' | 'ready' | { readonly reason: string };
