@@ -104,8 +104,16 @@ export function backupLine({
   object,
   manifest: { parts, completedAt, cluster },
 }: ListedBackup): string {
-  const { records, sizeBytes } = totalsOf(parts);
-  return `${object}  ${completedAt}  ${records} keys  ${size(sizeBytes)}  namespace ${cluster.namespace}`;
+  return backupSummary(object, completedAt, totalsOf(parts), cluster.namespace);
+}
+
+export function backupSummary(
+  object: string,
+  completedAt: string,
+  { records, sizeBytes }: { readonly records: number; readonly sizeBytes: number },
+  namespace: string,
+): string {
+  return `${object}  ${completedAt}  ${records} keys  ${size(sizeBytes)}  namespace ${namespace}`;
 }
 
 const INTERRUPTS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;

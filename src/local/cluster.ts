@@ -19,20 +19,19 @@ import type { Options } from '#protocol/config/options.ts';
 import { type Member, shardNames } from '#control/topology/members.ts';
 import { type Primary, primaryOf, type ShardView } from '#control/topology/shard.ts';
 import { decideClusterMode } from '#control/topology/shard-count.ts';
+import type { PlannedShard } from '#control/topology/shards.ts';
 import { equalSlotRanges } from '#control/topology/slots.ts';
 import { type ClusterCertificates, ensureCertificates } from './certificates.ts';
 import type { ClusterDefinition } from './definition.ts';
 import { type ClusterFiles, clusterFiles, writeFile } from './files.ts';
 import { type FollowEvent, Following } from './following/following.ts';
-import { liveChange } from './live-change.ts';
 import { type BackupSource, sourceOf } from './member-access.ts';
 import { NOTHING_OBSERVED, memberListFor } from './member-list.ts';
 import { LOOPBACK, type MemberPorts } from './ports.ts';
 import { type LocalMember, Processes, type RunningMember } from './processes.ts';
-import { BlockedError, type Progress, Reconciler, type ReconcilerEvent } from './reconciler.ts';
+import { isBlocked, type Progress, Reconciler, type ReconcilerEvent } from './reconciler.ts';
 import { readRecords } from './records.ts';
 import { type ArchiveEvent, Archiving } from './backups/archiving.ts';
-import { makeSnapshot, type SnapshotDefinition, type SnapshotEnd } from './backups/snapshots.ts';
 import { allocatingPorts, type ClusterState, LiveState, loadState } from './state.ts';
 import type { ProcessEvent } from './supervisor.ts';
 import { TokenIssuer } from './tokens.ts';
@@ -113,6 +112,7 @@ export interface Observation extends Progress {
   /** The definition that the reconcile worked toward. */
   readonly definition: ClusterDefinition;
   readonly shards: readonly ShardView[];
+  readonly planned: readonly PlannedShard[];
   readonly settings: Settings | null;
   /** The reason why the requested shard count is not applied; '' if there is none. */
   readonly refused: string;
@@ -140,7 +140,7 @@ export class LocalCluster {
   readonly #options: LocalClusterOptions;
   readonly #files: ClusterFiles;
   #state: LiveState | null = null;
-  /** The applied definition. It has the members' actual cluster mode and excludes changes that need a restart. */
+  /** The applied definition. It has the members' actual cluster mode. */
   #definition: ClusterDefinition;
   #processes: Processes | null = null;
   #reconciler: Reconciler | null = null;
@@ -194,13 +194,6 @@ export class LocalCluster {
   /** The details that a backup job needs; null before the cluster is formed. */
   get backupSource(): BackupSource | null {
     return sourceOf(this.#files, this.#definition);
-  }
-
-  /** Takes a backup unless one with this name exists, and returns the result. */
-  async makeSnapshot(snapshot: SnapshotDefinition): Promise<SnapshotEnd> {
-    const source = this.backupSource;
-    if (source === null) throw new Error(`cluster ${this.name} is not formed`);
-    return await makeSnapshot(snapshot, source, this.#options.directory);
   }
 
   /** Where clients connect: the data members, in order. Empty before {@link start}. */
@@ -308,26 +301,15 @@ export class LocalCluster {
   }
 
   /**
-   * Applies a changed manifest from the next reconcile, as far as a running cluster can. Resolves to lines that
-   * describe the result. Call it after {@link start}; an earlier change may still be in progress.
+   * Applies a definition from the next reconcile, even if an earlier change is still in progress. Call it after
+   * {@link start}, with a definition that needs no restart of the members.
    */
-  follow(wanted: ClusterDefinition): Promise<readonly string[]> {
+  follow(definition: ClusterDefinition): Promise<void> {
     return this.#serialized(() => {
-      const { definition, lines } = liveChange(this.#definition, wanted);
-      this.#use(definition);
-      return lines;
+      this.#definition = definition;
+      this.#processes?.follow(definition);
+      this.#reconciler?.follow(definition);
     });
-  }
-
-  /** Like {@link follow}, for a caller that has checked that the change needs no restart. */
-  apply(definition: ClusterDefinition): Promise<void> {
-    return this.#serialized(() => this.#use(definition));
-  }
-
-  #use(definition: ClusterDefinition): void {
-    this.#definition = definition;
-    this.#processes?.follow(definition);
-    this.#reconciler?.follow(definition);
   }
 
   /** Starts the members that are not running. */
@@ -548,6 +530,7 @@ export class LocalCluster {
     if (this.#stopping || reconciler === null || processes === null) return SETTLED;
     const { onEvent } = this.#options;
     await this.#replaceLostFiles(processes);
+    let progress: Progress;
     try {
       const observed = await reconciler.observeCluster();
       if (observed.refused !== '' && observed.refused !== this.#refused) {
@@ -555,8 +538,8 @@ export class LocalCluster {
       }
       this.#refused = observed.refused;
       await this.#run(observed.members);
-      const progress = await reconciler.advance(observed);
-      for (const { name } of observed.departed) {
+      progress = await reconciler.advance(observed);
+      for (const { name } of isBlocked(observed.shards) ? [] : observed.departed) {
         if (this.#stopping) return SETTLED;
         const data = await processes.dismiss(name);
         this.#state?.dismiss(name);
@@ -571,18 +554,22 @@ export class LocalCluster {
       this.#observation = {
         definition: this.#definition,
         shards: observed.shards,
+        planned: observed.memberList.shards,
         settings: this.#state?.now.settings ?? null,
         refused: observed.refused,
         missing,
         changing: [...changing, ...observed.departed.map(({ name }) => `${name} was removed`)],
       };
-      return progress;
     } catch (error) {
       this.#observation = null;
-      if (!(error instanceof BlockedError)) throw error;
-      const code = error.reason === 'DataLost' ? 'DATA_LOST' : 'FOREIGN_DISK';
-      throw new LocalClusterError(code, error.message);
+      throw error;
     }
+    for (const { formation } of this.#observation.shards) {
+      if (formation.step !== 'blocked') continue;
+      const code = formation.reason === 'DataLost' ? 'DATA_LOST' : 'FOREIGN_DISK';
+      throw new LocalClusterError(code, formation.message);
+    }
+    return progress;
   }
 
   async #replaceLostFiles(processes: Processes): Promise<void> {

@@ -18,7 +18,7 @@ test('the parameters of a cluster override those of its group', () => {
   const own = { parameterGroupName: 'shop', subnetGroupName: 'shop', parameters: { timeout: 30 } };
   expect(define(own, { timeout: 60, 'slowlog-max-len': 3, unknown: 4 })).toMatchObject({
     spec: { parameters: { timeout: '30', 'slowlog-max-len': '3' } },
-    inactive: ['subnetGroupName', 'parameters.unknown'],
+    inactive: ['subnetGroupName'],
   });
 });
 

@@ -1,7 +1,7 @@
 /**
- * Keeps two processes from running the same clusters. A control plane needs the whole data folder; processes that run
- * only manifests can share a folder if their clusters differ. As for a member's data directory, a lock is an open
- * SQLite transaction, which the kernel releases however the process exits.
+ * Keeps two processes from running the same clusters. A process that stores objects needs the whole data folder;
+ * processes that run only manifests can share a folder if their clusters differ. As for a member's data directory, a
+ * lock is an open SQLite transaction, which the kernel releases however the process exits.
  */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';

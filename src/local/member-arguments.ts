@@ -5,7 +5,7 @@
 import { fileURLToPath } from 'node:url';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { invariant } from '#base/invariant.ts';
-import type { Options } from '#protocol/config/options.ts';
+import { OPTIONS, type Options } from '#protocol/config/options.ts';
 import { nodeOptions } from '#control/resources/member.ts';
 import {
   dataResources,
@@ -48,8 +48,9 @@ const QUICK_SHUTDOWN: Partial<Options> = { handOverTimeoutMs: 1000, farewellMs: 
 function ioPathOverride(): Partial<Options> {
   const ioPath = process.env['HOLDFAST_IO_PATH'] ?? '';
   if (ioPath === '') return {};
-  if (ioPath === 'auto' || ioPath === 'native' || ioPath === 'portable') return { ioPath };
-  throw new ManifestError(['HOLDFAST_IO_PATH must be auto, native or portable']);
+  const parsed = OPTIONS.ioPath.parse(ioPath);
+  if ('rule' in parsed) throw new ManifestError([`HOLDFAST_IO_PATH must be ${parsed.rule}`]);
+  return { ioPath: parsed.value };
 }
 
 export interface MemberCommand {

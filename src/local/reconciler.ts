@@ -1,6 +1,6 @@
 /**
- * Reconciles a local cluster as the operator would: polls all members, lets `#control/topology` decide what each shard
- * needs, and performs the next step. The caller starts and stops the members' processes.
+ * Reconciles the shards of a local cluster: polls all members, and performs the actions that `#control` derives from
+ * their statuses. The caller starts and stops the members' processes.
  */
 import { join } from 'node:path';
 import type { NodeClient } from '#clients/admin/client.ts';
@@ -9,6 +9,15 @@ import type { PeerHint, Settings, TokenTrust } from '#protocol/admin/wire.ts';
 import { unreachable } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { effectiveParameters } from '#protocol/config/parameters.ts';
+import {
+  bootstrapActions,
+  membershipAction,
+  type PutPeers,
+  settingsAction,
+  type ShardAction,
+} from '#control/shards/actions.ts';
+import { sendAction } from '#control/shards/send.ts';
+import { replacing } from '#control/status/membership.ts';
 import { withLogRetention } from '#control/topology/archiving.ts';
 import { countSlots } from '#control/topology/balance.ts';
 import { isSeeding } from '#control/topology/following/seeding.ts';
@@ -104,17 +113,9 @@ export interface Progress {
   readonly changing: readonly string[];
 }
 
-type BlockedStep = Extract<FormationStep, { step: 'blocked' }>;
-
-/** The cluster cannot continue without an administrator. */
-export class BlockedError extends Error {
-  override readonly name = 'BlockedError';
-  readonly reason: BlockedStep['reason'];
-
-  constructor({ reason, message }: BlockedStep) {
-    super(message);
-    this.reason = reason;
-  }
+/** True if a shard cannot continue without an administrator. */
+export function isBlocked(shards: readonly ShardView[]): boolean {
+  return shards.some(({ formation }) => formation.step === 'blocked');
 }
 
 const CHANGES = { 'add-learner': 'learns', promote: 'votes', remove: 'removed' } as const;
@@ -197,10 +198,7 @@ export class Reconciler {
     };
   }
 
-  /**
-   * Performs one step for each shard. Throws {@link BlockedError} for a blocked shard after the others have taken their
-   * step.
-   */
+  /** Performs one step for each shard. Steps that involve several shards wait while a shard is blocked. */
   async advance({ memberList, shards, refused }: ObservedCluster): Promise<Progress> {
     const isWhole = hasAllSlots(shards);
     for (const { name, primary } of shards) {
@@ -223,9 +221,7 @@ export class Reconciler {
         (serves ? changing : missing).push(`${shard.name} ${why}`);
       }),
     );
-    for (const { formation } of shards) {
-      if (formation.step === 'blocked') throw new BlockedError(formation);
-    }
+    if (isBlocked(shards)) return { missing: [...missing, ...changing], changing: [] };
     if (!isWhole && missing.length === 0) missing.push('not all slots are served yet');
     const migrations = await this.#resharding.advance(shards, settings.revision);
     changing.push(...migrations);
@@ -304,10 +300,8 @@ export class Reconciler {
     }
   }
 
-  async #form(
-    { name: shard, members }: ShardView,
-    step: Exclude<FormationStep, { step: 'formed' }>,
-  ): Promise<string> {
+  async #form(view: ShardView, step: Exclude<FormationStep, { step: 'formed' }>): Promise<string> {
+    const { name: shard, members } = view;
     const { files, onEvent } = this.#options;
     switch (step.step) {
       case 'wait':
@@ -323,7 +317,7 @@ export class Reconciler {
         createFile(files.identity(shard), `${JSON.stringify(step.record, null, 2)}\n`);
         return 'is being formed';
       case 'bootstrap':
-        for (const name of step.members) await this.#client(name).bootstrap(step.record);
+        for (const action of bootstrapActions(view)) await this.#send(action);
         onEvent({ type: 'formed', shard });
         return 'is formed';
       default:
@@ -332,54 +326,22 @@ export class Reconciler {
   }
 
   /** Performs the next membership step and describes it. Returns null if there is nothing to do now. */
-  async #changeMembership({
-    membership: next,
-    record,
-    members,
-  }: ShardView): Promise<string | null> {
-    const { onEvent } = this.#options;
-    if (next === null || record === undefined) return null;
-    switch (next.step) {
-      case 'join': {
-        const { member } = next;
-        await this.#client(member).join(record);
-        onEvent({ type: 'membership', member, change: 'joined', memberId: '' });
-        return `${member} joins with an empty disk`;
-      }
-      case 'set-aside': {
-        const { member, memberId, reason, configIndex, term } = next;
-        await this.#client(member).archiveData({ memberId, reason, configIndex, term });
-        const code = members.find(({ name }) => name === member)?.status?.damage?.code;
-        const keptIn = join(this.#options.files.member(member).data, `removed-${memberId}`);
-        if (code === undefined)
-          onEvent({ type: 'membership', member, change: 'set-aside', memberId });
-        else onEvent({ type: 'damaged', member, code, keptIn });
-        return `${member} is restarting with an empty disk`;
-      }
-      case 'change': {
-        const { leader, member, change, memberId, configIndex, term } = next;
-        await this.#client(leader).changeMembership({ change, memberId, configIndex, term });
-        const isLeaving = members.some(({ name, leaving = false }) => leaving && name === member);
-        const done = isLeaving && change === 'remove' ? 'left' : CHANGES[change];
-        onEvent({ type: 'membership', member, change: done, memberId });
-        return `${member || memberId} ${done}`;
-      }
-      case 'switchover': {
-        const { leader, member, memberId: target, configIndex, term } = next;
-        await this.#client(leader).switchover({ configIndex, term, target });
-        return `${leader} is switching over to ${member} before it is removed`;
-      }
-      default:
-        return null;
-    }
+  async #changeMembership(shard: ShardView): Promise<string | null> {
+    const action = membershipAction(shard);
+    if (action === null) return null;
+    await this.#send(action);
+    const event = membershipEvent(shard, this.#options.files);
+    if (event !== null) this.#options.onEvent(event);
+    return replacing(shard);
   }
 
   /** Sends a formed shard its settings and peer addresses. Returns the reason why it is not ready, or null. */
   async #configure(shard: ShardView, settings: Settings): Promise<string | null> {
     const { members, primary, membership } = shard;
     const { definition } = this.#options;
-    if (primary !== undefined && lacksSettings(primary.status, settings)) {
-      await this.#client(primary.name).putSettings(settings);
+    const action = settingsAction(shard, settings);
+    if (action !== null) {
+      await this.#send(action);
       return 'is applying users and parameters';
     }
     await this.#sendPeers(members);
@@ -390,6 +352,10 @@ export class Reconciler {
       if (kind === 'data' && lacksSettings(status, settings)) return `${name} has old settings`;
     }
     return membership?.step === 'wait' ? membership.why : null;
+  }
+
+  async #send(action: ShardAction | PutPeers): Promise<void> {
+    await sendAction(this.#client(action.member), action);
   }
 
   #client(name: string): NodeClient {
@@ -424,7 +390,7 @@ export class Reconciler {
       );
       const content = JSON.stringify(hints);
       if (this.#introduced.get(status.memberId) === content) continue;
-      await this.#client(name).putPeers(hints);
+      await this.#send({ type: 'put-peers', member: name, peers: hints });
       this.#introduced.set(status.memberId, content);
     }
   }
@@ -441,6 +407,25 @@ export class Reconciler {
     const record = readRecord(this.#options.files, shard);
     return record?.voters.find((voter) => voter.name === name)?.memberId;
   }
+}
+
+/** Describes the membership step that was just performed. */
+function membershipEvent(
+  { membership: step, members }: ShardView,
+  files: ClusterFiles,
+): ReconcilerEvent | null {
+  if (step?.step === 'join')
+    return { type: 'membership', member: step.member, change: 'joined', memberId: '' };
+  if (step?.step !== 'set-aside' && step?.step !== 'change') return null;
+  const { member, memberId } = step;
+  const { leaving = false, status } = members.find(({ name }) => name === member) ?? {};
+  if (step.step === 'change') {
+    const change = leaving && step.change === 'remove' ? 'left' : CHANGES[step.change];
+    return { type: 'membership', member, change, memberId };
+  }
+  if (!status?.damage) return { type: 'membership', member, change: 'set-aside', memberId };
+  const keptIn = join(files.member(member).data, `removed-${memberId}`);
+  return { type: 'damaged', member, code: status.damage.code, keptIn };
 }
 
 /** Returns no digest until every shard has its initial snapshot, so that no shard is formed from a partial restore. */

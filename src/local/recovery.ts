@@ -5,9 +5,10 @@
 import { rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { NodeClient } from '#clients/admin/client.ts';
-import { isPermanentRefusal, NodeClientError } from '#clients/admin/errors.ts';
+import { NodeClientError } from '#clients/admin/errors.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import { shellWord } from '#base/shell-word.ts';
+import { sendAction } from '#control/shards/send.ts';
 import { describeRemainder, planRecovery, remainderOf } from '#control/topology/recovery.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import { type ClusterFiles, clusterFiles, readText, writeFile } from './files.ts';
@@ -98,14 +99,15 @@ export class Recovery {
     let refused = 'refused' in plan ? plan.refused : '';
     if ('member' in plan) {
       try {
-        await this.#options.client(plan.member).recover({ ...plan.request, orderedMs: Date.now() });
-        report(`${plan.member} continues alone, and the other members will rejoin it`);
+        const action = { type: 'recover', ...plan, command: null } as const;
+        refused = (await sendAction(this.#options.client(plan.member), action)).refusal;
       } catch (error) {
         // If the member did not respond, the next reconcile retries.
-        if (!(error instanceof NodeClientError)) throw error;
-        if (!isPermanentRefusal(error)) return;
-        refused = error.message;
+        if (error instanceof NodeClientError) return;
+        throw error;
       }
+      if (refused === '')
+        report(`${plan.member} continues alone, and the other members will rejoin it`);
     }
     rmSync(files.recovery, { force: true });
     if (refused !== '') report(`the recovery request ${argument} is refused: ${refused}`);

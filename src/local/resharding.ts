@@ -3,6 +3,7 @@ import type { NodeClient } from '#clients/admin/client.ts';
 import { NodeClientError } from '#clients/admin/errors.ts';
 import { surveySlots } from '#clients/admin/slot-survey.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
+import { sendAction } from '#control/shards/send.ts';
 import { planResharding } from '#control/topology/resharding.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import { divide } from '#control/topology/slot-assignment.ts';
@@ -55,8 +56,9 @@ export class Resharding {
       for (const { name, primary } of shards) {
         const to = goals.get(name);
         if (primary === undefined) continue;
-        if (to !== undefined) await client(primary.name).putMigrations({ to });
-        else if (empty.includes(name)) await this.#retire(name, primary.name);
+        const member = primary.name;
+        if (to !== undefined) await sendAction(client(member), { type: 'put-moves', member, to });
+        else if (empty.includes(name)) await this.#retire(name, member);
       }
       if (toDivide !== undefined) {
         const primaries = shards.flatMap(({ primary }) => primary?.name ?? []);
@@ -77,7 +79,7 @@ export class Resharding {
     const { files, archiving, client, onEvent } = this.#options;
     // Record the removal first, because the shard permanently stops accepting slots after this request.
     markShard(files, shard, 'retiring');
-    await client(primary).retire();
+    await sendAction(client(primary), { type: 'retire-shard', member: primary });
     if (archiving.delaysRemoval(shard)) return;
     markShard(files, shard, 'retired');
     onEvent({ type: 'retired', shard });

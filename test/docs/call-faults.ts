@@ -20,7 +20,7 @@ import {
   primaryServiceName,
 } from '#api/names.ts';
 import type { Node } from '#api/schema/schema.ts';
-import { IMPLEMENTED_COMMANDS } from '#operator/controllers/memorycluster/commands.ts';
+import { IMPLEMENTED_COMMANDS } from '#control/shards/commands.ts';
 import { readCommandLine } from '../../src/cli/command-line.ts';
 import { CHART, chartValueFaults } from './chart.ts';
 import { manifestFaults, specFaults } from './manifest-faults.ts';

@@ -35,14 +35,8 @@ const PROGRAMS = [
   'replicator',
 ];
 
-/** The CLI starts other programs, and local mode runs some of the operator's planners. */
-const PERMITTED = [
-  'cli → console',
-  'cli → copy',
-  'cli → gateway',
-  'cli → local',
-  'local → operator',
-];
+/** The CLI starts other programs. */
+const PERMITTED = ['cli → console', 'cli → copy', 'cli → gateway', 'cli → local'];
 
 function ownerOf(path: string): string {
   const owners = [...PROGRAMS, ...LIBRARIES];

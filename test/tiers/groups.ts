@@ -100,6 +100,7 @@ export const E2E_IN_OWN_NAMESPACE = filesIn(
   'how-to',
   'point-in-time',
   'rule-samples',
+  'same-as-local',
   'users-and-acl',
   'volume-loss',
 );

@@ -1,5 +1,4 @@
 /** `holdfast local`: runs the clusters in Kubernetes manifests as processes on this machine until interrupted. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { readPort } from '#cli/port-flag.ts';
 import {
   type Flag,
@@ -8,20 +7,8 @@ import {
   type Subcommand,
   UsageError,
 } from '#cli/subcommand.ts';
-import {
-  backupLine,
-  connectionLines,
-  eventLine,
-  memberLines,
-  seconds,
-  untilInterrupted,
-} from '#cli/terminal.ts';
-import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
-import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
-import { lockClusters } from '#local/lock.ts';
 import { loadManifests, type Manifests, parseManifests } from '#local/manifest/manifest.ts';
-import { canWatch, ManifestWatch, type Saved, WATCH_MS } from '#local/manifest/watch.ts';
-import { HIGHEST_PORT, type MemberPorts, portsOf } from '#local/ports.ts';
+import { HIGHEST_PORT } from '#local/ports.ts';
 
 export const DATA_FLAG = {
   type: 'string',
@@ -52,7 +39,7 @@ export const local: Subcommand = {
   summary: 'Run the clusters in Kubernetes manifests as local processes',
   synopsis: 'local MANIFEST… [--data DIR] [--console] [--aws]',
   description: [
-    'Run the MemoryClusters in Kubernetes manifests as processes on this machine until you press Ctrl-C. The manifests may also contain User, ACL, Secret, ParameterGroup, SubnetGroup and Snapshot objects. When you save a manifest, changes to shards, replicas, log copies, users, parameters and point-in-time recovery are applied to the running cluster.',
+    'Run the MemoryClusters in Kubernetes manifests as processes on this machine until you press Ctrl-C. The manifests may also contain User, ACL, Secret, ParameterGroup, SubnetGroup and Snapshot objects. When you save a manifest, its changes are applied to the running clusters.',
     '`MANIFEST` is a YAML or JSON file, a folder of such files, or `-` for standard input.',
     'With `--console` or `--aws`, manifests are optional. With `--aws`, the command prints the environment variables with which the AWS CLI, the AWS SDKs and Terraform create and manage local clusters.',
   ],
@@ -99,44 +86,33 @@ export const local: Subcommand = {
       help: 'Use standalone mode, with `--test-commands` and no manifest.',
     },
   },
-  async run(options, manifests) {
+  async run(options, paths) {
     const { data = '.data', once = false, 'test-commands': testCommands = false } = options;
     const basePort = readBasePort(options);
     const awsPort = readServicePort(options, 'aws', DEFAULT_AWS_PORT);
     const consolePort = readServicePort(options, 'console', 0);
-    if (awsPort !== null || consolePort !== null) {
-      // Loaded on demand, so that other subcommands start faster.
-      const { runWithServices } = await import('#cli/local-services.ts');
-      const directory = String(data);
-      return await runWithServices({ directory, basePort, awsPort, consolePort, paths: manifests });
-    }
-    const definitions = defineClusters(manifestsOf(options, manifests));
+    const hasServices = awsPort !== null || consolePort !== null;
+    const manifests = hasServices ? loadManifests(paths) : manifestsOf(options, paths);
     if (testCommands === true) {
       console.log(
         'CONFIG SET and DEBUG are enabled for every client. Use this cluster only for tests.',
       );
     }
-    await runClusters(definitions, {
+    // Loaded on demand, so that other subcommands start faster.
+    const { runLocal } = await import('#cli/run-local.ts');
+    await runLocal({
       directory: String(data),
       basePort,
+      manifests,
+      paths,
       once: once === true,
-      testCommands: testCommands === true,
-      watched: canWatch(manifests) ? manifests : [],
+      ...(hasServices && { services: { awsPort, consolePort } }),
+      ...(testCommands === true && { clusterOptions: { nodeOptions: TEST_OPTIONS } }),
     });
   },
 };
 
-export interface RunOptions extends Pick<LocalClusterOptions, 'bringContent' | 'restoredFrom'> {
-  readonly directory: string;
-  /** Null to use the ports of the previous run, or those in the manifests. */
-  readonly basePort: number | null;
-  readonly once: boolean;
-  /** True to enable CONFIG SET and DEBUG on the members. */
-  readonly testCommands: boolean;
-  /** The manifest files and folders to watch for changes. */
-  readonly watched?: readonly string[];
-}
-
+const TEST_OPTIONS = { enableTestCommands: 'yes', maxmemory: 0 } as const;
 const MAX_SHARDS = 100;
 
 function manifestsOf(
@@ -188,136 +164,12 @@ function readServicePort(options: ParsedFlags, service: string, fallback: number
   return readPort(options, portFlag, fallback);
 }
 
-/** Returns null if `--base-port` is not set. */
-export function readBasePort({ 'base-port': given }: ParsedFlags): number | null {
-  if (given === undefined) return null;
+/** Returns undefined if `--base-port` is not set. */
+export function readBasePort({ 'base-port': given }: ParsedFlags): number | undefined {
+  if (given === undefined) return undefined;
   const port = Number(given);
   if (!Number.isInteger(port) || port < 1024 || port > HIGHEST_PORT) {
     throw new UsageError(`invalid --base-port ${String(given)}: expected 1024 to ${HIGHEST_PORT}`);
   }
   return port;
-}
-
-/** Starts the clusters in order, each on the ports that follow those of the previous cluster. */
-export async function runClusters(
-  definitions: readonly ClusterDefinition[],
-  options: RunOptions,
-): Promise<void> {
-  const { basePort: firstPort, once, watched = [] } = options;
-  const unlock = await lockClusters(
-    options.directory,
-    definitions.map(({ name }) => name),
-  );
-  const clusters: LocalCluster[] = [];
-  const interrupted = untilInterrupted();
-  const over = new AbortController();
-  try {
-    let basePort = firstPort;
-    const beside: MemberPorts[] = [];
-    for (const definition of definitions) {
-      const cluster = makeCluster(definition, basePort, beside, options);
-      clusters.push(cluster);
-      const starting = startCluster(cluster, definition, once);
-      if ((await Promise.race([starting, interrupted])) === 'interrupted') return;
-      beside.push(...cluster.members().map(({ ports }) => ports));
-      if (basePort !== null) basePort = (portsOf(beside).at(-1) ?? basePort) + 1;
-    }
-    if (once) {
-      await Promise.race([Promise.all(clusters.map((one) => one.settled())), interrupted]);
-      return;
-    }
-    console.log('\nRunning until Ctrl-C.');
-    if (watched.length > 0) {
-      void followManifests(clusters, new ManifestWatch(watched, definitions), over.signal);
-    }
-    await interrupted;
-  } finally {
-    over.abort();
-    if (clusters.length > 0) console.log('Stopping…');
-    await Promise.all(clusters.map((cluster) => cluster.stop()));
-    unlock();
-  }
-}
-
-async function followManifests(
-  clusters: readonly LocalCluster[],
-  watch: ManifestWatch,
-  over: AbortSignal,
-): Promise<void> {
-  while (!over.aborted) {
-    const saved = watch.poll();
-    if (saved !== null) await follow(clusters, saved);
-    await sleep(WATCH_MS, undefined, { ref: false });
-  }
-}
-
-async function follow(clusters: readonly LocalCluster[], saved: Saved): Promise<void> {
-  if ('problems' in saved) {
-    console.log('The manifests are invalid, so the running clusters are unchanged:');
-    for (const problem of saved.problems) console.log(`  ${problem}`);
-    return;
-  }
-  for (const cluster of clusters) {
-    const wanted = saved.definitions.find(({ name }) => name === cluster.name);
-    const lines =
-      wanted === undefined
-        ? ['no longer in the manifests; it keeps running unchanged until Ctrl-C']
-        : await cluster.follow(wanted);
-    for (const line of lines) console.log(`${cluster.name}: ${line}`);
-  }
-  for (const { name } of saved.definitions) {
-    if (clusters.some((cluster) => cluster.name === name)) continue;
-    console.log(`${name}: new in the manifests; restart "holdfast local" to start it`);
-  }
-}
-
-function makeCluster(
-  definition: ClusterDefinition,
-  basePort: number | null,
-  beside: readonly MemberPorts[],
-  { directory, testCommands, bringContent, restoredFrom = '' }: RunOptions,
-): LocalCluster {
-  const cluster: LocalCluster = new LocalCluster({
-    definition,
-    directory,
-    ...(basePort === null ? {} : { basePort }),
-    beside: [...beside],
-    ...(bringContent === undefined ? {} : { bringContent, restoredFrom }),
-    ...(testCommands ? { nodeOptions: { enableTestCommands: 'yes', maxmemory: 0 } } : {}),
-    onEvent: (event) => {
-      const line = eventLine(event);
-      if (line !== null) console.log(`${definition.name}: ${line}`);
-      if (event.type === 'settled') void printMembers(cluster);
-    },
-  });
-  return cluster;
-}
-
-async function printMembers(cluster: LocalCluster): Promise<void> {
-  for (const line of await memberLines(cluster)) console.log(`  ${line}`);
-}
-
-async function startCluster(
-  cluster: LocalCluster,
-  definition: ClusterDefinition,
-  once: boolean,
-): Promise<void> {
-  const startedAtMs = performance.now();
-  console.log(`${definition.name}: starting`);
-  if (definition.inactive.length > 0) {
-    console.log(`${definition.name}: ignored fields: ${definition.inactive.join(', ')}`);
-  }
-  for (const oddity of definition.warnings) console.log(`${definition.name}: ${oddity}`);
-  await cluster.start();
-  if (cluster.isStopping) return;
-  console.log(`${definition.name}: ready after ${seconds(performance.now() - startedAtMs)}`);
-  for (const line of await connectionLines(cluster)) console.log(`  ${line}`);
-  for (const snapshot of definition.snapshots) {
-    const report = await cluster.makeSnapshot(snapshot);
-    const isMade = report.type === 'backup';
-    const what = isMade ? backupLine(report) : `failed: ${report.message}`;
-    console.log(`${definition.name}: snapshot ${snapshot.name}: ${what}`);
-    // With `--once`, the snapshot may be the only purpose of the run.
-    if (!isMade && once) process.exitCode = 1;
-  }
 }

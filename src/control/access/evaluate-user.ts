@@ -1,6 +1,6 @@
 /**
  * Validates a User and converts it to the setting that members apply. The result is used for the User's status and for
- * the settings of every cluster that has the user. Pure: it receives only password digests.
+ * the settings of every cluster that has the user. Pure.
  */
 import type { UserSetting } from '#protocol/admin/wire.ts';
 import type { USER_CONDITIONS } from '#api/conditions/access.ts';
@@ -11,6 +11,8 @@ import type { Parsed } from '#api/schema/parse.ts';
 import { tokenSubjects } from '#api/user.ts';
 import { describeAccess, isAccessError, parseAccessString } from '#protocol/acl/access-string.ts';
 import { REDIS_CATALOG } from '#protocol/acl/redis-commands.ts';
+import { sha256 } from '#protocol/acl/sha256.ts';
+import { passwordProblem, passwordWarning } from '#control/resources/password.ts';
 
 /** The result of reading one password reference. */
 export type Password =
@@ -19,6 +21,25 @@ export type Password =
       readonly state: 'SecretNotFound' | 'SecretKeyMissing' | 'PasswordLength';
       readonly message: string;
     };
+
+/** @param secret the content of the referenced Secret: null if it lacks the key, and undefined if it does not exist. */
+export function readPassword(
+  { name, key }: { readonly name: string; readonly key: string },
+  secret: Uint8Array | null | undefined,
+): Password {
+  if (secret === undefined) return { state: 'SecretNotFound', message: `Secret ${name} not found` };
+  if (secret === null)
+    return { state: 'SecretKeyMissing', message: `Secret ${name} has no key ${key}` };
+  const where = `Secret ${name}, key ${key}`;
+  const problem = passwordProblem(secret);
+  if (problem !== null) return { state: 'PasswordLength', message: `${where}: ${problem}` };
+  const oddity = passwordWarning(secret);
+  return {
+    state: 'ok',
+    sha256: sha256(secret),
+    ...(oddity === null ? {} : { oddity: `${where}: ${oddity}` }),
+  };
+}
 
 export type UserIntent = ConditionIntent<typeof USER_CONDITIONS>;
 

@@ -28,8 +28,8 @@ import type { Manifest, ManifestMetadata } from './manifest.ts';
 import { encoded } from './secrets.ts';
 import type { PemIdentity } from './secrets.ts';
 
-/** The number of retries. The delay between them starts at 10 s and grows. */
-const MAX_RETRIES = 4;
+/** The number of retries. On Kubernetes, the delay between them starts at 10 s and grows. */
+export const MAX_RETRIES = 4;
 /** The job's deadline. Its certificate is valid for longer. */
 const DEADLINE_SECONDS = 86_400;
 /** The job uses up to 240 MiB for the process and a few chunks in flight. */

@@ -34,3 +34,8 @@ export type BackupJobState =
 export function isRefusedTarget(code: string | undefined): boolean {
   return ['NotRestorable', 'NoArchive', 'Ambiguous', 'NoFlush'].includes(code ?? '');
 }
+
+export function percentageOf(report: Report | null): number | null {
+  if (report?.type !== 'progress' || report.totalBytes <= 0) return null;
+  return Math.min(100, Math.floor((100 * report.doneBytes) / report.totalBytes));
+}

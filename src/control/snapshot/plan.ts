@@ -5,7 +5,6 @@
 import { mergeConditions } from '#api/conditions/conditions.ts';
 import type { SNAPSHOT_CONDITIONS } from '#api/conditions/snapshot.ts';
 import type { Snapshot } from '#api/kinds.ts';
-import { FINALIZERS } from '#api/names.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
 import { sourceOf } from './task.ts';
@@ -20,8 +19,8 @@ import { clusterNameOf, nextTask, podSettingsOf } from './task.ts';
 import { verify } from './verify.ts';
 
 export interface SnapshotPlan {
-  /** null if unchanged. Finalizers are written before anything else. */
-  readonly finalizers: readonly string[] | null;
+  /** True if the object must not disappear before its backup is deleted; null if that is unknown. */
+  readonly needsFinalizer: boolean | null;
   readonly send: JobInput | null;
   /**
    * True if the current backup job must be deleted. (A finished job is deleted once its result is read back from the
@@ -68,11 +67,11 @@ export function planSnapshot(observed: ObservedSnapshot, now: string): SnapshotP
     ),
   };
   const isGoing = metadata.deletionTimestamp !== undefined;
-  const holds = isGoing
+  const needsFinalizer = isGoing
     ? step.send !== undefined || step.requeueAfterMs !== undefined
     : spec.deletionPolicy === 'Delete';
   return {
-    finalizers: finalizersOf(metadata.finalizers ?? [], holds),
+    needsFinalizer,
     send: step.send ?? null,
     dismiss: step.dismiss ?? false,
     status,
@@ -86,7 +85,7 @@ function unreadable({ generation, snapshot }: ObservedSnapshot, now: string): Sn
   const intent = { type: 'Accepted', status: 'False', reason: 'Invalid', message } as const;
   const conditions = mergeConditions<typeof SNAPSHOT_CONDITIONS>([], [intent], generation, now);
   return {
-    finalizers: null,
+    needsFinalizer: null,
     send: null,
     dismiss: false,
     status: { observedGeneration: generation, phase: 'pending', shards: [], conditions },
@@ -129,12 +128,6 @@ function phaseOf(
   if (ready.reason === 'Failed') return 'failed';
   const hasBegun = (fields?.startedAt ?? status?.startedAt) !== undefined;
   return hasBegun && ready.reason !== 'Refused' ? 'creating' : 'pending';
-}
-
-function finalizersOf(present: readonly string[], holds: boolean): readonly string[] | null {
-  const ours = FINALIZERS.objectStore;
-  if (present.includes(ours) === holds) return null;
-  return holds ? [...present, ours] : present.filter((one) => one !== ours);
 }
 
 function eventsOf(

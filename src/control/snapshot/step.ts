@@ -18,6 +18,8 @@ export interface ObservedSnapshot {
   /** The Snapshot that `copyOf` names; null if the field is empty or the Snapshot does not exist. */
   readonly source: Parsed<Snapshot> | null;
   readonly clusterDomain: string;
+  /** Why the platform cannot back up the cluster's members now, as text that follows its name. */
+  readonly unavailable?: string;
   /** The state of the backup job for the task that `nextTask` returns. */
   readonly backupJob: BackupJobState;
   /** Why the API server rejected the job's objects; '' if it accepted them or none were sent. */

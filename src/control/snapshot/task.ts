@@ -56,8 +56,7 @@ export function backupName({ name, uid = '' }: Snapshot['metadata']): string {
 
 export function backupJobInput(
   snapshot: Snapshot,
-  cluster: Parsed<MemoryCluster> | null,
-  clusterDomain: string,
+  { cluster, clusterDomain, unavailable = '' }: ObservedSnapshot,
 ): JobInput | Blocker {
   const { spec, metadata } = snapshot;
   if (cluster === null) {
@@ -78,6 +77,7 @@ export function backupJobInput(
   const formed = shards.every((shard) => shard.bootstrapped && shard.slots.length > 0);
   if (clusterId === '' || shards.length === 0 || !formed)
     return notReady('has a shard that is not formed or owns no slots yet');
+  if (unavailable !== '') return notReady(unavailable);
   const scope = { ...cluster.value.metadata, namespace: metadata.namespace ?? '', clusterDomain };
   const task: BackupTask = {
     task: 'backup',

@@ -20,13 +20,13 @@ export interface JobOptions {
   readonly directory: string;
   /** Stops the job, which then fails. */
   readonly signal?: AbortSignal;
-  /** Called before a replay begins. */
-  readonly onPlan?: ((plan: Extract<Report, { type: 'plan' }>) => void) | undefined;
+  /** Called for every report, including progress and the plan of a replay. */
+  readonly onReport?: ((report: Report) => void) | undefined;
 }
 
 /** Runs the task that `build` returns, and resolves to its report of the type `expected` or to its failure. */
 export async function runJob<T extends Report['type']>(
-  { directory, signal, onPlan }: JobOptions,
+  { directory, signal, onReport }: JobOptions,
   expected: T,
   build: (open: OpenLocation<ResolvedLocation>) => Task,
 ): Promise<JobResult<T>> {
@@ -53,7 +53,7 @@ export async function runJob<T extends Report['type']>(
     });
     for await (const line of createInterface({ input: child.stdout })) {
       const report = JSON.parse(line) as Report;
-      if (report.type === 'plan') onPlan?.(report);
+      onReport?.(report);
       if (report.type === expected || report.type === 'failed') end = report;
     }
     return end as JobResult<T>;

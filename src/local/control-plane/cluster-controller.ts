@@ -11,30 +11,39 @@ import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { errorCode, errorMessage } from '#kube/errors.ts';
 import type { LocalMember } from '#local/cluster.ts';
-import type { ClusterDefinition } from '#local/definition.ts';
+import { type ClusterDefinition, type Desired, desiredOf } from '#local/definition.ts';
 import { type ClusterFiles, clusterFiles, DamagedFileError } from '#local/files.ts';
 import type { BackupSource } from '#local/member-access.ts';
 import { readState } from '#local/state.ts';
 import type { AppliedUsers } from '#control/access/acl-plan.ts';
-import { commandEvents, lastCommands } from '#operator/controllers/memorycluster/commands.ts';
+import { commandEvents, lastCommands } from '#control/shards/commands.ts';
+import { reshardingEvents, shardEvents } from '#control/status/shard-events.ts';
 import { isSeeding } from '#control/topology/following/seeding.ts';
 import { keptUserNames } from '#control/topology/settings.ts';
+import { differences, needsRestart } from './changes.ts';
 import { ownsFolder, removeFolder } from './cluster-folder.ts';
 import { ClusterRun, isSteady } from './cluster-run.ts';
 import { clusterStatus, hasSettings } from './cluster-status.ts';
 import { runCommands } from './commands.ts';
-import { announce, type PlaneContext } from './context.ts';
+import { announce, type PlaneContext, readObjects } from './context.ts';
 import { deletionBlocker } from './deletion.ts';
-import { type Desired, desiredOf, needsRestart } from './desired.ts';
 import type { EventNote } from './file-store.ts';
-import { ShardEvents } from './shard-events.ts';
+import type { StartedCluster, StartOptions } from './start-options.ts';
 
 /** The delay after a failed start doubles between these bounds. */
 const FIRST_RETRY_MS = 1000;
 const LONGEST_RETRY_MS = 60_000;
 
-export class ClusterController {
-  readonly #context: PlaneContext;
+export interface ClusterContext extends PlaneContext {
+  /** The store has one namespace, but backups and tokens name the namespace in a cluster's manifest. */
+  readonly namespaceOf: (cluster: string) => string;
+  /** Returns null if the cluster must not start yet. */
+  readonly startOptions: (definition: ClusterDefinition) => StartOptions | null;
+}
+
+export class ClusterController implements StartedCluster {
+  hasStarted = false;
+  readonly #context: ClusterContext;
   readonly #files: ClusterFiles;
   #run: ClusterRun | null = null;
   #wanted: ClusterDefinition | null = null;
@@ -44,12 +53,11 @@ export class ClusterController {
   #retryDelayMs = FIRST_RETRY_MS;
   #runningBackups = 0;
   #isRestarting = false;
-  readonly #shardEvents = new ShardEvents();
   #confirmedUsers: readonly UserSetting[] = [];
   /** The last note for each Event reason, so that a lasting state is announced once. */
   readonly #announced = new Map<string, string>();
 
-  constructor(context: PlaneContext, name: string) {
+  constructor(context: ClusterContext, name: string) {
     this.#context = context;
     this.#files = clusterFiles(context.directory, name);
   }
@@ -68,18 +76,22 @@ export class ClusterController {
     return { aclName, applied, userNames, refused: {}, confirmed: this.#confirmedUsers };
   }
 
-  /** Runs `job` and defers changes of the members until it ends. Resolves to null if the cluster is not steady now. */
-  async backUp<T>(job: (source: BackupSource) => Promise<T>): Promise<T | null> {
+  /** When the members last became ready (RFC 3339); '' while they are starting. */
+  get startedAt(): string {
+    return this.#run?.startedAt ?? '';
+  }
+
+  /** Null unless the cluster is steady now. */
+  get backupSource(): BackupSource | null {
     const observation = this.#run?.observationOf(this.#wanted) ?? null;
-    const source =
-      observation !== null && isSteady(observation) && this.#run?.cluster?.backupSource;
-    if (!source || this.#isRestarting) return null;
+    if (observation === null || !isSteady(observation) || this.#isRestarting) return null;
+    return this.#run?.cluster?.backupSource ?? null;
+  }
+
+  /** Defers changes of the members until `backup` has ended. */
+  async holdDuring(backup: Promise<void>): Promise<void> {
     this.#runningBackups++;
-    try {
-      return await job(source);
-    } finally {
-      this.#runningBackups--;
-    }
+    await backup.finally(() => this.#runningBackups--);
   }
 
   /** Performs one step. It writes the status before it first waits, so a status of an earlier run is never visible. */
@@ -89,9 +101,11 @@ export class ClusterController {
     const { definition, refusals } = desired;
     if (!isDeepStrictEqual(definition, this.#wanted)) this.#retryAtMs = 0;
     this.#wanted = definition;
-    if (this.#run?.isStarted === true) [this.#failure, this.#retryDelayMs] = ['', FIRST_RETRY_MS];
+    if (this.#run?.isStarted === true) {
+      [this.#failure, this.#retryDelayMs, this.hasStarted] = ['', FIRST_RETRY_MS, true];
+    }
     const failure = definition === null ? refusals[0].message : this.#failure;
-    let status = clusterStatus({ object, desired, run: this.#run, failure });
+    let status = clusterStatus({ object, files: this.#files, desired, run: this.#run, failure });
     if (object.metadata.deletionTimestamp !== undefined) {
       const blocker = deletionBlocker(store, object, failure !== '');
       if (blocker === '') return await this.#delete(object, status);
@@ -104,7 +118,8 @@ export class ClusterController {
       (status.runningCommands ?? []).length > 0 && status.phase !== 'snapshotting';
     if (isSettled && this.#isRestarting) status = { ...status, phase: 'updating' };
     store.writeStatus(object, status);
-    for (const event of this.#shardEvents.next(status.shards)) store.recordEvent(object, event);
+    if (definition === null)
+      this.#context.onEvent?.(object.metadata.name, { type: 'start-failed', message: failure });
     this.#announceStatus(object, status);
     if (definition !== null) await this.#converge(object, definition);
     if (isSettled) await this.#runCommands(object, status);
@@ -120,7 +135,10 @@ export class ClusterController {
   #desired(object: MemoryCluster): Desired {
     const running = this.#run?.definition ?? null;
     try {
-      return desiredOf(this.#context.store, object, readState(this.#files), running);
+      const { store, namespaceOf } = this.#context;
+      const metadata = { ...object.metadata, namespace: namespaceOf(object.metadata.name) };
+      const kept = readState(this.#files)?.settings ?? null;
+      return desiredOf(readObjects(store), { ...object, metadata }, kept, running);
     } catch (error) {
       const refusals = [{ reason: 'Invalid', message: errorMessage(error) }] as const;
       return { definition: running, refusals, parameterGroup: object.status?.parameterGroup };
@@ -130,8 +148,9 @@ export class ClusterController {
   async #converge(object: MemoryCluster, wanted: ClusterDefinition): Promise<void> {
     const run = this.#run;
     if (run === null) {
-      if (performance.now() >= this.#retryAtMs)
-        this.#run = new ClusterRun(this.#context, object, wanted);
+      const options =
+        performance.now() < this.#retryAtMs ? null : this.#context.startOptions(wanted);
+      if (options !== null) this.#run = new ClusterRun(this.#context, object, wanted, options);
     } else if (run.failure !== '') {
       this.#failure = run.failure;
       this.#context.onEvent?.(wanted.name, { type: 'start-failed', message: run.failure });
@@ -146,6 +165,7 @@ export class ClusterController {
   }
 
   async #change(object: MemoryCluster, run: ClusterRun, wanted: ClusterDefinition): Promise<void> {
+    const changed = differences(run.definition, wanted).join(', ');
     if (this.#runningBackups > 0) {
       const {
         acl,
@@ -155,10 +175,13 @@ export class ClusterController {
       const spec = { ...run.definition.spec, aclName, parameters };
       await run.apply({ ...run.definition, spec, acl, users });
     } else if (needsRestart(run.definition, wanted)) {
-      const note = 'restarting all members to apply the change';
+      const note = `restarting all members to apply changes to: ${changed}`;
       announce(this.#context, object, { type: 'Normal', reason: 'Restarting', note });
       await this.stop();
     } else {
+      const note = `applying changes to: ${changed}`;
+      if (changed !== '')
+        announce(this.#context, object, { type: 'Normal', reason: 'Updating', note });
       await run.apply(wanted);
     }
   }
@@ -203,10 +226,19 @@ export class ClusterController {
     }
   }
 
-  #announceStatus(
-    object: MemoryCluster,
-    { phase, inactiveFields, conditions }: MemoryClusterStatus,
-  ): void {
+  #announceStatus(object: MemoryCluster, current: MemoryClusterStatus): void {
+    const { phase, inactiveFields, conditions } = current;
+    const shards = this.#run?.cluster?.observation?.shards ?? [];
+    const records = new Map(shards.map(({ name, record }) => [name, record]));
+    const events =
+      shards.length === 0
+        ? []
+        : [
+            ...reshardingEvents(object.status, current),
+            ...shardEvents(object.status, current, records),
+            ...unreachableEvents(object.status, current),
+          ];
+    for (const event of events) this.#context.store.recordEvent(object, event);
     const refusal = conditions.find(
       ({ type, status }) => type === 'Accepted' && status === 'False',
     );
@@ -230,6 +262,26 @@ export class ClusterController {
     this.#announced.set(reason, note);
     if (note !== '') announce(this.#context, object, { type, reason, note });
   }
+}
+
+/** Kubernetes records the failures of pods, but no other program reports those of local members. */
+function unreachableEvents(
+  before: MemoryClusterStatus | undefined,
+  { shards }: MemoryClusterStatus,
+): EventNote[] {
+  const were = before?.shards.flatMap(({ members }) => members) ?? [];
+  return shards
+    .flatMap(({ members }) => members)
+    .filter(
+      ({ name, state }) =>
+        state === 'unreachable' &&
+        were.some((one) => one.name === name && one.state === 'available'),
+    )
+    .map(({ name }) => ({
+      type: 'Warning',
+      reason: 'MemberUnreachable',
+      note: `${name} does not respond`,
+    }));
 }
 
 /** True if the start must be repeated with `wanted`, which may correct an error of the preflight check. */

@@ -12,13 +12,13 @@ import { LOOPBACK, PortError } from '#local/ports.ts';
 import { describeRecoveryPoint } from '#control/topology/archive-status.ts';
 import { claimFolder, releaseSharedPorts } from './cluster-folder.ts';
 import { announce, type PlaneContext } from './context.ts';
+import { timestamp } from './file-store.ts';
 import { prepareRestore, type RestoreRun } from './restore.ts';
-
-/** Long enough for several clusters that start at the same time on a small machine. */
-const READY_WITHIN_MS = 300_000;
+import type { StartOptions } from './start-options.ts';
 
 export class ClusterRun {
   readonly #context: PlaneContext;
+  readonly #options: StartOptions;
   readonly #abort = new AbortController();
   readonly #scratch: ScratchFolder;
   readonly #starting: Promise<void>;
@@ -26,8 +26,8 @@ export class ClusterRun {
   definition: ClusterDefinition;
   /** Null until the folder and the backup are prepared. */
   cluster: LocalCluster | null = null;
-  /** True once all slots have been served in this run. */
-  isStarted = false;
+  /** When all slots were first served in this run (RFC 3339); '' until then. */
+  startedAt = '';
   /** The reason why the start failed; '' if it has not. */
   failure = '';
   /** The last reported reason why the cluster was not settled. */
@@ -36,17 +36,29 @@ export class ClusterRun {
   /** The plan of a point-in-time restore. */
   restore: MemoryClusterStatus['restore'];
 
-  constructor(context: PlaneContext, object: MemoryCluster, definition: ClusterDefinition) {
+  constructor(
+    context: PlaneContext,
+    object: MemoryCluster,
+    definition: ClusterDefinition,
+    options: StartOptions,
+  ) {
     this.#context = context;
+    this.#options = options;
     this.definition = definition;
     this.#scratch = new ScratchFolder(context.directory);
     const starting = this.#start(object).finally(this.#scratch.remove);
     this.#starting = starting.catch((error: unknown) => {
       const isTaken = error instanceof PortError && error.code === 'PORT_TAKEN';
-      this.failure = isTaken
-        ? `port ${error.port} of ${LOOPBACK} is in use: stop the program that listens on it`
-        : errorMessage(error);
+      // The error suggests --base-port, which does not move a cluster that takes free ports.
+      this.failure =
+        isTaken && options.freePortsFrom !== undefined
+          ? `port ${error.port} of ${LOOPBACK} is in use: stop the program that listens on it`
+          : errorMessage(error);
     });
+  }
+
+  get isStarted(): boolean {
+    return this.startedAt !== '';
   }
 
   /** Returns the latest observation if the start is complete and the observation is based on `wanted`. */
@@ -59,7 +71,7 @@ export class ClusterRun {
 
   async apply(definition: ClusterDefinition): Promise<void> {
     this.definition = definition;
-    await this.cluster?.apply(definition);
+    await this.cluster?.follow(definition);
   }
 
   /** Interrupts the start, if it is in progress, and resolves when all members have exited. */
@@ -73,11 +85,11 @@ export class ClusterRun {
 
   async #start(object: MemoryCluster): Promise<void> {
     const { definition } = this;
-    const { store, directory, basePort = definition.spec.port, onEvent } = this.#context;
+    const { store, directory, onEvent } = this.#context;
     const { signal } = this.#abort;
     const startedAtMs = performance.now();
     const files = clusterFiles(directory, definition.name);
-    if (store.isMirrored(object)) {
+    if (store.isMirrored(object) && this.#options.freePortsFrom !== undefined) {
       const all = store
         .objects('MemoryCluster')
         .map(({ metadata }) => clusterFiles(directory, metadata.name));
@@ -107,17 +119,16 @@ export class ClusterRun {
     };
     signal.throwIfAborted();
     const cluster = new LocalCluster({
+      ...this.#options,
       definition,
       directory,
-      freePortsFrom: basePort,
-      readyWithinMs: READY_WITHIN_MS,
       ...(prepared && { bringContent, restoredFrom: prepared.restoredFrom }),
       onEvent: (event) => this.#onEvent(event),
     });
     this.cluster = cluster;
     await cluster.start();
     signal.throwIfAborted();
-    this.isStarted = true;
+    this.startedAt = timestamp();
     onEvent?.(definition.name, {
       type: 'ready',
       cluster,

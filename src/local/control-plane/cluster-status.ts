@@ -1,28 +1,38 @@
-/** Computes the status of a local cluster in the form that the operator writes. */
-import {
-  type CLUSTER_CONDITIONS,
-  type ConditionIntent,
-  mergeConditions,
-} from '#api/conditions/conditions.ts';
+/** Computes the status of a local cluster, with the conditions and shards of `#control/status`. */
+import { type CLUSTER_CONDITIONS, mergeConditions } from '#api/conditions/conditions.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
-import type { MemberStatus, MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
+import type { MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
 import { truncatedList } from '#api/truncated-list.ts';
-import type { LocalMember, Observation } from '#local/cluster.ts';
-import type { ClusterDefinition } from '#local/definition.ts';
+import { dataResources } from '#control/resources/memory.ts';
+import {
+  aclSynced,
+  membersReachable,
+  readyCondition,
+  slotsAssigned,
+} from '#control/status/conditions.ts';
+import {
+  appliedRevision,
+  type ClusterFacts,
+  type ClusterIntent,
+  slotOwnership,
+} from '#control/status/facts.ts';
+import { quorum } from '#control/status/quorum.ts';
+import { reshardingProgress, shardStatus } from '#control/status/shards.ts';
+import type { LocalCluster, Observation } from '#local/cluster.ts';
+import type { ClusterDefinition, Desired } from '#local/definition.ts';
+import type { ClusterFiles } from '#local/files.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
 import { LOOPBACK } from '#local/ports.ts';
-import { dataResources } from '#control/resources/memory.ts';
-import type { ShardView } from '#control/topology/shard.ts';
+import { describeLoss } from '#local/recovery.ts';
 import { type ClusterRun, isSteady } from './cluster-run.ts';
-import type { Desired } from './desired.ts';
 import { timestamp } from './file-store.ts';
 import { isRestored } from './restore.ts';
 
-type Intent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
 type Phase = NonNullable<MemoryClusterStatus['phase']>;
 
 export interface Findings {
   readonly object: MemoryCluster;
+  readonly files: ClusterFiles;
   readonly desired: Desired;
   readonly run: ClusterRun | null;
   /** The reason why the cluster cannot start; '' if there is none. */
@@ -46,19 +56,18 @@ export function clusterStatus(findings: Findings): MemoryClusterStatus {
   const cluster = run?.cluster ?? null;
   const observation = cluster?.observation ?? null;
   const current = run?.observationOf(desired.definition) ?? null;
+  const facts = factsOf(findings, observation);
   const shards =
-    observation?.shards.map((shard) =>
-      shardStatus(shard, cluster?.members() ?? [], before.shards),
-    ) ?? before.shards.map(stoppedShard);
+    facts === null || cluster === null
+      ? before.shards.map(stoppedShard)
+      : runningShards(facts, cluster);
   const parameterGroup =
     current !== null && hasSettings(current) ? desired.parameterGroup : groupBefore;
   const archive = cluster?.archiving.health(object.status) ?? null;
   const { status: follow, condition: following } = cluster?.following ?? {};
   const intents = [
     accepted(findings, current),
-    ready(findings, observation),
-    quorum(shards),
-    acl(findings, current),
+    ...memberConditions(findings, facts, current),
     ...(archive === null ? [] : [archive.condition]),
     ...(following ? [following] : []),
   ];
@@ -66,7 +75,7 @@ export function clusterStatus(findings: Findings): MemoryClusterStatus {
     ...before,
     observedGeneration: generation,
     phase: phaseOf(findings, observation, current),
-    ...(run?.isStarted === true ? runningFields(run) : {}),
+    ...(run?.isStarted === true ? runningFields(run, facts) : {}),
     availabilityMode: 'SingleAZ',
     ready: `${observation?.shards.filter(({ serves }) => serves).length ?? 0}/${shards.length}`,
     shards,
@@ -87,6 +96,12 @@ export function clusterStatus(findings: Findings): MemoryClusterStatus {
 
 /** The limit of the schema. */
 const MAX_INACTIVE_FIELDS = 100;
+const APPLYING_USERS: ClusterIntent = {
+  type: 'ACLSynced',
+  status: 'False',
+  reason: 'Applying',
+  message: 'users are being applied',
+};
 const NO_STATUS: MemoryClusterStatus = {
   shards: [],
   inactiveFields: [],
@@ -95,13 +110,8 @@ const NO_STATUS: MemoryClusterStatus = {
 };
 
 /** True if every data member has applied the users and parameters. */
-export function hasSettings(observation: Observation): boolean {
-  return appliedRevision(observation) === observation.settings?.revision;
-}
-
-function appliedRevision({ shards }: Observation): number {
-  const members = shards.flatMap((shard) => shard.members).filter(({ kind }) => kind === 'data');
-  return Math.min(...members.map(({ status }) => status?.settingsRevision ?? 0));
+export function hasSettings({ shards, settings }: Observation): boolean {
+  return appliedRevision(shards, undefined) === settings?.revision;
 }
 
 function phaseOf(
@@ -124,18 +134,21 @@ function isServing(observation: Observation | null): boolean {
   return observation.missing.length === 0 || observation.shards.every(({ serves }) => serves);
 }
 
-function runningFields({ cluster }: ClusterRun): Partial<MemoryClusterStatus> {
-  if (cluster === null || cluster.observation === null) return {};
+function runningFields(
+  { cluster }: ClusterRun,
+  facts: ClusterFacts | null,
+): Partial<MemoryClusterStatus> {
+  if (facts === null || cluster === null || cluster.observation === null) return {};
   const { clusterId, endpoints, observation } = cluster;
-  const { definition, settings, refused, shards } = observation;
+  const { definition, refused, shards } = observation;
   return {
     clusterId,
     endpoint: { address: LOOPBACK, port: endpoints[0].port },
     effective: effective(definition, refused === '' ? definition.spec.numShards : shards.length),
     acl: {
       name: definition.spec.aclName,
-      appliedRevision: appliedRevision(observation),
-      desiredRevision: settings?.revision ?? 0,
+      appliedRevision: facts.appliedRevision,
+      desiredRevision: facts.settings.revision,
     },
   };
 }
@@ -163,12 +176,12 @@ function pendingUpdates({ object, run }: Findings): Pick<MemoryClusterStatus, 'p
   if (run === null || run.slotsToGo === 0) {
     return members.length === 0 ? {} : { pendingUpdates: { members } };
   }
-  const slots = Math.max(run.slotsToGo, object.status?.pendingUpdates?.resharding?.slots ?? 0);
-  const progressPercentage = Math.floor(100 * (1 - run.slotsToGo / slots));
-  return { pendingUpdates: { resharding: { progressPercentage, slots }, members } };
+  return {
+    pendingUpdates: { resharding: reshardingProgress(run.slotsToGo, object.status), members },
+  };
 }
 
-function accepted({ desired: { refusals } }: Findings, current: Observation | null): Intent {
+function accepted({ desired: { refusals } }: Findings, current: Observation | null): ClusterIntent {
   const type = 'Accepted';
   if (refusals.length > 0) {
     const message = refusals.map((refusal) => refusal.message).join('; ');
@@ -177,108 +190,80 @@ function accepted({ desired: { refusals } }: Findings, current: Observation | nu
   if (current !== null && current.refused !== '') {
     return { type, status: 'False', reason: 'DataTooLarge', message: current.refused };
   }
-  return { type, status: 'True', reason: 'Accepted', message: 'the spec is accepted' };
+  return { type, status: 'True', reason: 'Accepted', message: 'the spec is applied' };
 }
 
-function ready({ object, run, failure }: Findings, observation: Observation | null): Intent {
-  const type = 'Ready';
-  if (run?.isStarted !== true || !isServing(observation)) {
-    const first = isRestored(object) ? 'Restoring' : 'Creating';
-    const reason = hasServed(object) ? 'ShardUnavailable' : first;
-    return {
-      type,
-      status: 'False',
-      reason,
-      message: failure || (run?.waitingFor ?? 'the members are stopped'),
-    };
+/** Returns the conditions that the members determine. */
+function memberConditions(
+  findings: Findings,
+  facts: ClusterFacts | null,
+  current: Observation | null,
+): ClusterIntent[] {
+  const { object, run, failure } = findings;
+  const first = isRestored(object) ? 'Restoring' : 'Creating';
+  const message = failure || (run?.waitingFor ?? 'the members are stopped');
+  const reason = hasServed(object) ? 'ShardUnavailable' : first;
+  const starting = { type: 'Ready', status: 'False', reason, message } as const;
+  if (facts === null) {
+    const unknown = hasServed(object) ? 'MembersUnknown' : 'Creating';
+    return [starting, { type: 'QuorumHealthy', status: 'Unknown', reason: unknown, message }];
   }
-  if (!run.definition.users.some(({ on }) => on)) {
-    const message = `ACL ${object.spec.aclName} does not exist or has no enabled user`;
-    return { type, status: 'False', reason: 'NobodyAdmitted', message };
-  }
-  return { type, status: 'True', reason: 'AllSlotsServed', message: 'all slots are served' };
+  const acl = aclSynced(facts);
+  return [
+    run?.isStarted === true ? readyCondition(facts) : starting,
+    quorum(facts, timestamp()),
+    slotsAssigned(facts),
+    // The observation may predate a change of the users.
+    acl.status === 'True' && current === null ? APPLYING_USERS : acl,
+    membersReachable(facts),
+  ];
 }
 
-function acl({ object, desired }: Findings, current: Observation | null): Intent {
-  const type = 'ACLSynced';
-  if (desired.definition?.acl.state === 'missing') {
-    const message = `ACL ${object.spec.aclName} not found; the last applied users remain in effect`;
-    return { type, status: 'False', reason: 'ACLNotFound', message };
-  }
-  return current !== null && hasSettings(current)
-    ? { type, status: 'True', reason: 'Synced', message: 'every member has applied the users' }
-    : {
-        type,
-        status: 'Unknown',
-        reason: 'Applying',
-        message: 'some members have not confirmed the users',
-      };
-}
-
-function quorum(shards: readonly ShardStatus[]): Intent {
-  const type = 'QuorumHealthy';
-  const affected = shards
-    .filter(({ state }) => state !== 'deleting')
-    .map(({ state, members }) => {
-      const missing = members.filter((member) => member.state === 'unreachable');
-      return { missing, isLost: state === 'unavailable' && 2 * missing.length >= members.length };
-    })
-    .filter(({ missing }) => missing.length > 0);
-  if (affected.length === 0) {
-    return {
-      type,
-      status: 'True',
-      reason: 'AllVotersHealthy',
-      message: 'no member is unreachable',
-    };
-  }
-  const names = affected.flatMap(({ missing }) => missing.map(({ name }) => name));
-  const message = `no response from ${truncatedList(names)}`;
-  return affected.some(({ isLost }) => isLost)
-    ? { type, status: 'False', reason: 'MajorityLost', message }
-    : { type, status: 'True', reason: 'VoterMissing', message };
-}
-
-function shardStatus(
-  shard: ShardView,
-  running: readonly LocalMember[],
-  previous: readonly ShardStatus[],
-): ShardStatus {
-  const { name, primary } = shard;
-  const before = previous.find((one) => one.name === name);
-  const members = shard.members.map(({ name, kind, status, leaving }): MemberStatus => {
-    const port = running.find((member) => member.name === name)?.ports.client ?? 0;
-    const was = before?.members.find((member) => member.name === name)?.state ?? 'creating';
-    const waiting = status === null && was !== 'creating' ? 'unreachable' : 'creating';
-    return {
-      name,
-      kind,
-      ...(status === null ? {} : { memberId: status.memberId, role: status.role }),
-      ...(port === 0 ? {} : { externalEndpoint: { address: LOOPBACK, port } }),
-      voter: status !== null && shard.voters.includes(status.memberId),
-      state: leaving === true ? 'deleting' : status?.ready === true ? 'available' : waiting,
-    };
-  });
+function factsOf(
+  { object, files }: Findings,
+  observation: Observation | null,
+): ClusterFacts | null {
+  if (observation === null || observation.settings === null) return null;
+  const { definition, shards, planned, settings } = observation;
+  const ownership = slotOwnership(shards, planned, object.status);
+  const ready = shards.flatMap(({ members }) =>
+    members.filter(({ status }) => status?.ready === true),
+  );
   return {
-    name,
-    slots: primary?.status.slots ?? before?.slots ?? [],
-    state: shardState(shard),
-    bootstrapped: shard.record !== undefined,
-    ...(primary === undefined ? {} : { primary: primary.name, term: primary.status.term }),
-    members,
+    ...ownership,
+    spec: { aclName: definition.spec.aclName, suspend: false },
+    previous: object.status,
+    hasServed: true,
+    restoring: null,
+    shards,
+    acl: definition.acl,
+    settings,
+    appliedRevision: appliedRevision(ownership.settled, object.status),
+    isHealthy: (member) => ready.some(({ name }) => name === member),
+    isProbedReady: null,
+    describeLoss: (lost) =>
+      truncatedList(
+        lost.map(
+          (shard) =>
+            `shard ${shard.name} ${describeLoss(definition.name, files, shard) ?? 'has lost its majority'}`,
+        ),
+        '; ',
+      ),
+    peerPorts: `their ports of ${LOOPBACK}`,
   };
 }
 
-function shardState({ leaving, record, serves, present }: ShardView): ShardStatus['state'] {
-  if (leaving) return 'deleting';
-  if (record === undefined) return 'creating';
-  if (!serves) return 'unavailable';
-  return present.every(({ status }) => status?.ready === true) ? 'available' : 'degraded';
+function runningShards(facts: ClusterFacts, cluster: LocalCluster): ShardStatus[] {
+  const ports = new Map(cluster.members().map((member) => [member.name, member.ports.client]));
+  return facts.shards.map((shard) =>
+    shardStatus(facts, shard, ({ name }) => {
+      const port = ports.get(name) ?? 0;
+      return port === 0 ? {} : { externalEndpoint: { address: LOOPBACK, port } };
+    }),
+  );
 }
 
 function stoppedShard(shard: ShardStatus): ShardStatus {
-  const members = shard.members.map(
-    (member): MemberStatus => ({ ...member, state: 'unreachable' }),
-  );
+  const members = shard.members.map((member) => ({ ...member, state: 'unreachable' }) as const);
   return { ...shard, state: 'unavailable', members };
 }

@@ -1,16 +1,21 @@
 /** Runs the operations that annotations request on a local cluster. Each token runs once. */
-import { NodeClientError } from '#clients/admin/errors.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import { COMMANDS } from '#api/names.ts';
+import { NodeClientError } from '#clients/admin/errors.ts';
+import { switchoverAction } from '#control/shards/actions.ts';
+import {
+  type CommandsRun,
+  endedCommands,
+  failoverActions,
+  type GivenCommand,
+  newCommands,
+  refusalText,
+  selectMembers,
+} from '#control/shards/commands.ts';
+import { sendAction } from '#control/shards/send.ts';
+import { nextRolloutStep } from '#control/topology/rollout.ts';
 import type { LocalCluster } from '#local/cluster.ts';
-import { type CommandsRun, refusalText } from '#operator/controllers/memorycluster/commands.ts';
-import { contentHash } from '#control/resources/content-hash.ts';
 import { timestamp } from './file-store.ts';
-import { restartNext } from './restart.ts';
-
-/** The limit of the schema. */
-const MAX_TOKEN_LENGTH = 63;
 
 type Outcome = Pick<CommandsRun[number], 'result' | 'refusedWriteMs'>;
 type Running = NonNullable<MemoryClusterStatus['runningCommands']>[number];
@@ -19,76 +24,78 @@ type Progress = Outcome | Pick<Running, 'members'>;
 
 /** Performs one step of each operation. Returns the new entries of `status.commands`, and `status.runningCommands`. */
 export async function runCommands(
-  { metadata, status }: MemoryCluster,
+  object: MemoryCluster,
   cluster: LocalCluster,
 ): Promise<{ ended: CommandsRun; running: readonly Running[] }> {
-  const ended: CommandsRun[number][] = [];
+  const source = { object, previous: object.status };
+  const shards = cluster.observation?.shards ?? [];
+  const ended: Omit<CommandsRun[number], 'time'>[] = [...endedCommands(source, shards)];
   const running: Running[] = [];
-  for (const name of COMMANDS) {
-    const value = metadata.annotations?.[`holdfast.dev/${name}`] ?? '';
-    const at = value.lastIndexOf('@');
-    const word = value.slice(at + 1) || value;
-    const token = word.length > MAX_TOKEN_LENGTH ? contentHash({ word }) : word;
-    if (value === '' || status?.commands.some((run) => run.name === name && run.token === token))
-      continue;
-    const begun = status?.runningCommands?.find((one) => one.name === name && one.token === token);
-    const progress = await run(name, value.slice(0, Math.max(at, 0)), cluster, begun);
+  const attempt = async (
+    { name, token }: Pick<Running, 'name' | 'token'>,
+    step: Promise<Progress>,
+  ): Promise<void> => {
+    const progress = await step.catch(refusedByMember);
     if ('members' in progress) running.push({ name, token, ...progress });
-    else ended.push({ name, token, ...progress, time: timestamp() });
+    else ended.push({ name, token, ...progress });
+  };
+  for (const action of failoverActions(source, shards)) {
+    if (action.command === null) continue;
+    const step = sendAction(cluster.clientOf(action.member), action);
+    await attempt(
+      action.command,
+      step.then(({ refusedWriteMs }) => ({ result: 'Done', refusedWriteMs: refusedWriteMs ?? 0 })),
+    );
   }
-  return { ended, running };
+  for (const command of newCommands(source).filter(({ name }) => name !== 'failover')) {
+    const begun = object.status?.runningCommands?.find(
+      ({ name, token }) => name === command.name && token === command.token,
+    );
+    await attempt(
+      command,
+      begun === undefined ? begin(command, cluster) : restartNext(begun, cluster),
+    );
+  }
+  return { ended: ended.map((run) => ({ ...run, time: timestamp() })), running };
 }
 
-async function run(
-  name: string,
-  argument: string,
-  cluster: LocalCluster,
-  begun: Running | undefined,
-): Promise<Progress> {
+async function begin({ name, argument }: GivenCommand, cluster: LocalCluster): Promise<Progress> {
   // Local mode has no maintenance window, so no change is ever deferred.
   if (name === 'apply-now') return { result: 'Done' };
   if (name === 'promote' || name === 'demote')
     return refused(`in local mode, run "holdfast ${name}" with --data`);
-  try {
-    if (name === 'failover') return await failover(argument, cluster);
-    if (name === 'restart') return await restart(argument, cluster, begun);
-    return refused('local mode does not support this operation');
-  } catch (error) {
-    if (error instanceof NodeClientError) return refused(error.message);
-    throw error;
+  if (name !== 'restart') return refused('local mode does not support this operation');
+  const chosen = selectMembers(argument, cluster.members());
+  if (typeof chosen === 'string') return refused(chosen);
+  return { members: chosen.map((member) => ({ name: member.name, uid: '' })) };
+}
+
+async function restartNext({ members: left }: Running, cluster: LocalCluster): Promise<Progress> {
+  const shards = cluster.observation?.shards ?? [];
+  const next = nextRolloutStep(
+    shards
+      .flatMap(({ members }) => members)
+      .map(({ name, shard, status }) => ({
+        name,
+        shard,
+        role: status?.role ?? 'unformed',
+        healthy: status?.ready === true,
+        current: !left.some((member) => member.name === name),
+      })),
+  );
+  if (next.step === 'done') return { result: 'Done' };
+  if (next.step === 'wait') return { members: left };
+  const primary = shards.find((shard) => shard.primary?.name === next.member)?.primary;
+  if (next.switchover && primary !== undefined) {
+    await sendAction(cluster.clientOf(primary.name), switchoverAction(primary));
   }
+  await cluster.restart(next.member);
+  return { members: left.filter(({ name }) => name !== next.member) };
 }
 
-async function failover(argument: string, cluster: LocalCluster): Promise<Outcome> {
-  const named = cluster
-    .members()
-    .filter(({ kind, name, shard }) => kind === 'data' && [name, shard].includes(argument));
-  if (named.length === 0) return refused(`there is no shard or data member "${argument}"`);
-  const [{ shard }] = named;
-  if (argument === shard && named.length === 1) return refused(`shard ${shard} has no replica`);
-  if (argument === (await cluster.primaryOf(shard))) return { result: 'Done' };
-  const target = argument === shard ? undefined : (await cluster.statusOf(argument)).memberId;
-  const { refusedWriteMs } = await cluster.switchover(shard, target);
-  return { result: 'Done', refusedWriteMs };
-}
-
-async function restart(
-  argument: string,
-  cluster: LocalCluster,
-  begun: Running | undefined,
-): Promise<Progress> {
-  if (begun !== undefined) {
-    const left = begun.members.map(({ name }) => name);
-    return left.length === 0 ? { result: 'Done' } : pending(await restartNext(cluster, left));
-  }
-  const all = cluster.members().map(({ name }) => name);
-  const chosen = argument === '' ? all : argument.split(',');
-  const unknown = chosen.find((name) => !all.includes(name));
-  return unknown === undefined ? pending(chosen) : refused(`there is no member "${unknown}"`);
-}
-
-function pending(names: readonly string[]): Progress {
-  return { members: names.map((name) => ({ name, uid: '' })) };
+function refusedByMember(error: unknown): Outcome {
+  if (error instanceof NodeClientError) return refused(error.message);
+  throw error;
 }
 
 function refused(why: string): Outcome {

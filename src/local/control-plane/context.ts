@@ -1,5 +1,6 @@
 /** Declares what the controllers of local mode share, and gives them access to Secrets, Events and backup jobs. */
 import type { BackupLocation } from '#api/backups.ts';
+import type { Kind, ResourceOf } from '#api/kinds.ts';
 import type { Report, Task } from '#protocol/backup/task.ts';
 import { errorMessage } from '#kube/errors.ts';
 import {
@@ -24,8 +25,6 @@ export interface PlaneContext {
   readonly store: FileStore;
   /** The data folder. */
   readonly directory: string;
-  /** The first port to try for new clusters; 0 for any. Defaults to their `spec.port`. */
-  readonly basePort?: number;
   /** `subject` is the name of a cluster, or `Kind/name` for another object. */
   readonly onEvent?: (subject: string, event: PlaneEvent) => void;
 }
@@ -42,6 +41,21 @@ export function announce(
 
 export function subjectOf({ kind, metadata: { name } }: ObjectReference): string {
   return kind === 'MemoryCluster' ? name : `${kind}/${name}`;
+}
+
+/** Returns the objects of the store by kind and name. */
+export function readObjects(store: FileStore): Manifests {
+  const byName = <K extends Kind>(kind: K): ReadonlyMap<string, ResourceOf[K]> =>
+    new Map(store.resources(kind).map((object) => [object.metadata.name, object]));
+  return {
+    clusters: byName('MemoryCluster'),
+    users: byName('User'),
+    acls: byName('ACL'),
+    snapshots: byName('Snapshot'),
+    parameterGroups: byName('ParameterGroup'),
+    subnetGroups: byName('SubnetGroup'),
+    secrets: readSecrets(store),
+  };
 }
 
 /** Returns all Secrets with decoded values. */
@@ -61,13 +75,13 @@ export async function runStoreJob<T extends Report['type']>(
   signal: AbortSignal,
   expected: T,
   build: (open: OpenLocation<BackupLocation>) => Task,
-  onPlan?: JobOptions['onPlan'],
+  onReport?: JobOptions['onReport'],
 ): Promise<JobResult<T>> {
   const resolve = (backups: BackupLocation) =>
     resolveLocation(backups, readSecrets(store), (problem) => {
       throw new Error(problem);
     });
-  const result = await runJob({ directory, signal, onPlan }, expected, (open) =>
+  const result = await runJob({ directory, signal, onReport }, expected, (open) =>
     build((backups, prefix) => open(resolve(backups), prefix)),
   ).catch((error: unknown) => ({ type: 'failed', code: 'Failed', message: errorMessage(error) }));
   signal.throwIfAborted();

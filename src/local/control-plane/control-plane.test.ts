@@ -219,7 +219,7 @@ test('a password Secret of the gateway is deleted when it is replaced or its Use
   expect(plane.store.objects('Secret')).toEqual([]);
 });
 
-test('a folder is shared only by processes that run different clusters without a control plane', async () => {
+test('a folder is shared only by processes that run different clusters and store no objects', async () => {
   await expect(open()).rejects.toThrow('is in use');
   await expect(lockClusters(directory, ['shop'])).rejects.toThrow('is in use');
   await plane.stop();

@@ -9,25 +9,33 @@ import type { Kind, ResourceOf } from '#api/kinds.ts';
 import { errorMessage } from '#kube/errors.ts';
 import { DEFAULT_BACKUPS } from '#local/backups/location.ts';
 import type { Endpoint } from '#local/cluster.ts';
+import type { ClusterDefinition } from '#local/definition.ts';
 import { sharedFiles } from '#local/files.ts';
-import { lockFolder } from '#local/lock.ts';
+import { lockClusters, lockFolder } from '#local/lock.ts';
 import type { Manifests } from '#local/manifest/manifest.ts';
+import { selfContained } from '#local/manifest/problems.ts';
 import { LOOPBACK, type MemberPorts } from '#local/ports.ts';
 import { TokenIssuer } from '#local/tokens.ts';
 import { reconcileAccess, removeReplacedSecrets } from './access.ts';
 import { asResource } from './admission.ts';
-import { ClusterController } from './cluster-controller.ts';
+import { type ClusterContext, ClusterController } from './cluster-controller.ts';
 import { type PlaneContext, subjectOf } from './context.ts';
-import { FileStore } from './file-store.ts';
+import { FileStore, NAMESPACE } from './file-store.ts';
 import { reconcileGroups } from './groups.ts';
-import { mirrorManifests } from './manifest-objects.ts';
+import { manifestObjects } from './manifest-objects.ts';
 import { type SnapshotContext, SnapshotController } from './snapshot-controller.ts';
+import { startInOrder, startOnFreePorts, type StartOptions } from './start-options.ts';
 
 const RECONCILE_INTERVAL_MS = 200;
 
 export interface ControlPlaneOptions extends Omit<PlaneContext, 'store'> {
   /** Read-only objects in addition to the stored ones. */
   readonly manifests?: Manifests;
+  /** True to run only the manifests. No objects are stored, so other such processes can share the data folder. */
+  readonly manifestsOnly?: boolean;
+  /** The first port of new clusters; 0 for any. Defaults to their `spec.port`. */
+  readonly basePort?: number | undefined;
+  readonly clusterOptions?: Pick<StartOptions, 'nodeOptions' | 'bringContent' | 'restoredFrom'>;
 }
 
 interface Controller<K extends Kind> {
@@ -39,47 +47,76 @@ export class LocalControlPlane {
   readonly store: FileStore;
   /** The value of `spec.backups` that selects the backup folder inside the data folder. */
   readonly backups = DEFAULT_BACKUPS;
-  readonly #context: SnapshotContext;
+  readonly #options: ControlPlaneOptions;
+  readonly #context: ClusterContext & SnapshotContext;
   readonly #tokens: TokenIssuer;
-  readonly #unlock: () => void;
+  readonly #unlocks: (() => void)[];
+  readonly #lockedClusters = new Set<string>();
+  /** The clusters of the manifests, in order. */
+  #listed: Manifests['clusters'] = new Map();
   readonly #abort = new AbortController();
   readonly #clusters = new Map<string, ClusterController>();
   readonly #snapshots = new Map<string, SnapshotController>();
   readonly #loops = new Set<Promise<void>>();
 
   /** Locks the data folder and starts its clusters in the background. */
-  static async open({ manifests, ...options }: ControlPlaneOptions): Promise<LocalControlPlane> {
-    const unlock = await lockFolder(options.directory);
+  static async open(options: ControlPlaneOptions): Promise<LocalControlPlane> {
+    const { directory, manifests, manifestsOnly = false } = options;
+    const unlocks = manifestsOnly ? [] : [await lockFolder(directory)];
     try {
-      const { objects, jobs } = sharedFiles(options.directory);
-      rmSync(jobs, { recursive: true, force: true });
-      const store = new FileStore(objects);
-      if (manifests !== undefined) mirrorManifests(store, manifests);
-      return new LocalControlPlane({ ...options, store }, unlock);
+      const { objects, jobs } = sharedFiles(directory);
+      if (!manifestsOnly) rmSync(jobs, { recursive: true, force: true });
+      const plane = new LocalControlPlane(
+        options,
+        new FileStore(manifestsOnly ? null : objects),
+        unlocks,
+      );
+      if (manifests !== undefined) await plane.follow(manifests);
+      plane.#loops.add(plane.#repeat('local mode', () => plane.#reconcile()));
+      return plane;
     } catch (error) {
-      unlock();
+      for (const unlock of unlocks) unlock();
       throw error;
     }
   }
 
-  private constructor(context: PlaneContext, unlock: () => void) {
-    this.store = context.store;
+  private constructor(options: ControlPlaneOptions, store: FileStore, unlocks: (() => void)[]) {
+    this.store = store;
+    this.#options = options;
     this.#context = {
-      ...context,
-      signal: this.#abort.signal,
+      ...options,
+      store,
       clusterNamed: (name) => this.#clusters.get(name),
+      namespaceOf: (name) => this.#listed.get(name)?.metadata.namespace ?? NAMESPACE,
+      startOptions: (definition) => this.#startOptions(definition),
     };
-    this.#tokens = new TokenIssuer(context.directory);
-    this.#unlock = unlock;
-    this.store.onPatched = (previous) => {
-      if (previous.kind === 'User') removeReplacedSecrets(this.store, asResource('User', previous));
+    this.#tokens = new TokenIssuer(options.directory);
+    this.#unlocks = unlocks;
+    store.onPatched = (previous) => {
+      if (previous.kind === 'User') removeReplacedSecrets(store, asResource('User', previous));
     };
-    this.#loops.add(this.#repeat('local mode', () => this.#reconcile()));
   }
 
-  /** Replaces the objects from manifests. Throws a ManifestError and changes nothing if they are invalid. */
-  follow(manifests: Manifests): void {
-    mirrorManifests(this.store, manifests);
+  /**
+   * Replaces the objects from manifests. Rejects and changes nothing if they are invalid, or if another process runs
+   * one of their clusters.
+   */
+  async follow(given: Manifests): Promise<void> {
+    const { directory, manifestsOnly = false, onEvent } = this.#options;
+    const { manifests, unrestored } = manifestsOnly
+      ? selfContained(given)
+      : { manifests: given, unrestored: [] };
+    const objects = manifestObjects(this.store, manifests);
+    const added = [...manifests.clusters.keys()].filter((name) => !this.#lockedClusters.has(name));
+    if (manifestsOnly && added.length > 0) {
+      this.#unlocks.push(await lockClusters(directory, added));
+      for (const name of added) this.#lockedClusters.add(name);
+    }
+    this.store.mirror(objects);
+    this.#listed = manifests.clusters;
+    for (const name of unrestored.filter((one) => added.includes(one))) {
+      onEvent?.(name, { type: 'note', message: 'ignored fields: snapshotName' });
+    }
   }
 
   get directory(): string {
@@ -105,7 +142,15 @@ export class LocalControlPlane {
   async stop(): Promise<void> {
     this.#abort.abort();
     await Promise.all(this.#loops);
-    this.#unlock();
+    for (const unlock of this.#unlocks) unlock();
+  }
+
+  #startOptions({ name, spec }: ClusterDefinition): StartOptions | null {
+    const { manifestsOnly = false, basePort, clusterOptions } = this.#options;
+    const options = manifestsOnly
+      ? startInOrder(name, [...this.#listed.keys()], this.#clusters, basePort)
+      : startOnFreePorts(basePort ?? spec.port);
+    return options && { ...options, ...clusterOptions };
   }
 
   #reconcile(): 'again' {
@@ -150,7 +195,8 @@ export class LocalControlPlane {
 
   /** Repeats a step until it is done or the control plane stops. A lasting error is reported once. */
   async #repeat(subject: string, step: () => 'again' | Promise<'again' | 'done'>): Promise<void> {
-    const { signal, onEvent } = this.#context;
+    const { onEvent } = this.#context;
+    const { signal } = this.#abort;
     let reported = '';
     while (!signal.aborted) {
       try {

@@ -6,7 +6,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { API_VERSION } from '#api/kinds.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
 import { FileStore } from './file-store.ts';
-import { mirrorManifests } from './manifest-objects.ts';
+import { manifestObjects } from './manifest-objects.ts';
 
 const SHOP = {
   apiVersion: API_VERSION,
@@ -27,7 +27,9 @@ beforeEach(() => {
 
 const patch = (change: object) => store.merge('MemoryCluster', 'default', 'shop', change);
 const mirror = (...items: object[]) =>
-  mirrorManifests(store, parseManifests('test', JSON.stringify({ kind: 'List', items })));
+  store.mirror(
+    manifestObjects(store, parseManifests('test', JSON.stringify({ kind: 'List', items }))),
+  );
 
 test('an object gets its defaults and is stored in a private file', async () => {
   const created = await store.create(SHOP);

@@ -39,7 +39,7 @@ export interface EventNote {
 }
 
 export class FileStore implements ObjectStore {
-  readonly #directory: string;
+  readonly #directory: string | null;
   readonly #objects = new Map<string, KubeObject>();
   /** The keys of the objects that come from manifest files. */
   readonly #mirrored = new Set<string>();
@@ -48,10 +48,14 @@ export class FileStore implements ObjectStore {
   /** Called after each patch, for a controller that must see every version of an object. */
   onPatched: (previous: KubeObject, next: KubeObject) => void = () => undefined;
 
-  /** Loads the folder, which is created at the first write. Throws {@link DamagedFileError}. */
-  constructor(directory: string) {
+  /**
+   * Loads the folder, which is created at the first write. Throws {@link DamagedFileError}.
+   * @param directory null to keep all objects in memory.
+   */
+  constructor(directory: string | null) {
     this.#directory = directory;
-    for (const name of existsSync(directory) ? readdirSync(directory) : []) {
+    if (directory === null || !existsSync(directory)) return;
+    for (const name of readdirSync(directory)) {
       if (!name.endsWith('.json') || name.startsWith('.')) continue;
       const object = readObject(join(directory, name));
       this.#objects.set(keyOf(object), object);
@@ -144,7 +148,9 @@ export class FileStore implements ObjectStore {
   remove(reference: ObjectReference): void {
     const object = this.#current(reference);
     if (object === undefined) return;
-    if (!this.#mirrored.delete(keyOf(object))) removeFile(this.#pathOf(object));
+    const path = this.#pathOf(object);
+    if (path !== null) removeFile(path);
+    this.#mirrored.delete(keyOf(object));
     this.#objects.delete(keyOf(object));
     this.#removeOrphans();
   }
@@ -214,9 +220,8 @@ export class FileStore implements ObjectStore {
   #put(object: KubeObject): KubeObject {
     const metadata = { ...object.metadata, resourceVersion: String(++this.#version) };
     const stored = asJson({ ...object, metadata }) as KubeObject;
-    if (!this.isMirrored(stored)) {
-      writeFile(this.#pathOf(stored), `${JSON.stringify(stored, null, 2)}\n`, 0o600);
-    }
+    const path = this.#pathOf(stored);
+    if (path !== null) writeFile(path, `${JSON.stringify(stored, null, 2)}\n`, 0o600);
     this.#objects.set(keyOf(stored), stored);
     return stored;
   }
@@ -248,9 +253,10 @@ export class FileStore implements ObjectStore {
     throw new ApiError(403, 'Forbidden', message);
   }
 
-  /** Uses the UID, because an object's name can be too long for a file name. */
-  #pathOf({ kind, metadata }: KubeObject): string {
-    return join(this.#directory, `${kind}-${metadata.uid}.json`);
+  /** Returns null if the object has no file. It uses the UID, because a name can be too long for a file name. */
+  #pathOf(object: KubeObject): string | null {
+    if (this.#directory === null || this.isMirrored(object)) return null;
+    return join(this.#directory, `${object.kind}-${object.metadata.uid}.json`);
   }
 }
 

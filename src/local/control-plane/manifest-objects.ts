@@ -1,4 +1,4 @@
-/** Makes the objects of manifest files visible in the store. A set of manifests is applied entirely or not at all. */
+/** Converts manifests to objects for the store. A set of manifests is applied entirely or not at all. */
 import { OPEN_ACCESS } from '#api/acl.ts';
 import type { Kind, ResourceOf } from '#api/kinds.ts';
 import { ANNOTATIONS } from '#api/names.ts';
@@ -9,10 +9,10 @@ import { ManifestError, type Manifests, type Secret } from '#local/manifest/mani
 import { type FileStore, NAMESPACE } from './file-store.ts';
 
 /** Throws {@link ManifestError}. */
-export function mirrorManifests(store: FileStore, manifests: Manifests): void {
+export function manifestObjects(store: FileStore, manifests: Manifests): readonly KubeObject[] {
   const { secrets, ...ofKind } = manifests;
-  // A cluster in a manifest must be complete, as without the control plane. Snapshots may refer to stored objects.
-  if (manifests.clusters.size > 0) defineClusters({ ...manifests, snapshots: new Map() });
+  // A cluster in a manifest must be complete. Snapshots may refer to stored objects.
+  defineClusters(manifests);
   const resources = Object.values(ofKind).flatMap((named): ResourceOf[Kind][] => [
     ...named.values(),
   ]);
@@ -25,7 +25,7 @@ export function mirrorManifests(store: FileStore, manifests: Manifests): void {
     );
   problems.push(...refusedChanges(store, manifests));
   if (problems.length > 0) throw new ManifestError(problems);
-  store.mirror(objects);
+  return objects;
 }
 
 /** A truncated file can be valid, so a change must neither stop a cluster nor remove its authentication. */

@@ -125,7 +125,10 @@ async function replayArchive(
     signal,
     'backup',
     (open) => ({ ...task, ...access(open), from: open(backups) }),
-    (plan) => onReplay({ place, manifest: plan.base, recoveryPoint: recoveryPointOf(plan) }),
+    (plan) => {
+      if (plan.type === 'plan')
+        onReplay({ place, manifest: plan.base, recoveryPoint: recoveryPointOf(plan) });
+    },
   );
   if (replayed.type === 'failed') throw new Error(replayed.message);
   return { access, manifest: replayed.object };

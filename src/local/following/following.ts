@@ -18,7 +18,8 @@ import { keyMemoryBytes } from '#local/member-arguments.ts';
 import { readRecords } from '#local/records.ts';
 import type { ClusterState } from '#local/state.ts';
 import type { ProcessEvent } from '#local/supervisor.ts';
-import { lastCommands, refusalText } from '#operator/controllers/memorycluster/commands.ts';
+import { lastCommands, resultText } from '#control/shards/commands.ts';
+import { sendAction } from '#control/shards/send.ts';
 import { type FollowCondition, needsIntervention } from '#control/topology/following/condition.ts';
 import {
   type FollowInputs,
@@ -242,8 +243,10 @@ export class Following {
     const { files, client } = this.#options;
     const { name, namespace, spec, source } = definition;
     await Promise.all(
-      plan.promotions.map(({ member, ...promotion }) =>
-        client(member).promote(promotion).catch(retryLater),
+      plan.promotions.map((promotion) =>
+        sendAction(client(promotion.member), { type: 'promote-shard', ...promotion }).catch(
+          retryLater,
+        ),
       ),
     );
     // Stopping the replicator now would lengthen the cutover.
@@ -282,7 +285,7 @@ function recordOf(
   const runs = ended.map(({ name, token, refusal }) => ({
     name,
     token,
-    result: refusal === '' ? 'Done' : refusalText(refusal),
+    result: resultText(refusal),
     time: new Date().toISOString(),
   }));
   return {

@@ -6,7 +6,7 @@ import type { FollowSpec } from '#api/follow/spec.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { type ClusterFiles, readJson } from '#local/files.ts';
-import type { CommandsRun } from '#operator/controllers/memorycluster/commands.ts';
+import type { CommandsRun } from '#control/shards/commands.ts';
 import type { FollowCondition } from '#control/topology/following/condition.ts';
 import type { FollowCommand } from '#control/topology/following/inputs.ts';
 import type { ClusterReference } from './source.ts';

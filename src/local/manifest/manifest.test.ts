@@ -3,8 +3,11 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { resolveLocation } from '#local/backups/location.ts';
 import { defineClusters } from '#local/definition.ts';
+import { observeUser } from './users.ts';
 import { loadManifests, ManifestError, parseManifests } from './manifest.ts';
+import { selfContained } from './problems.ts';
 
 const CLUSTER = `
 apiVersion: holdfast.dev/v1alpha1
@@ -35,7 +38,7 @@ stringData: {password: correct-horse-battery}
 /** Returns the problems of a manifest text, as they are printed. */
 function problems(content: string | Uint8Array): readonly string[] {
   try {
-    defineClusters(parseManifests('shop.yaml', content));
+    defineClusters(selfContained(parseManifests('shop.yaml', content)).manifests);
     return [];
   } catch (error) {
     if (error instanceof ManifestError) return error.problems;
@@ -176,10 +179,10 @@ test('anchors, merges and multi-line base64 are accepted, and a duplicate key is
 test('stringData overrides data, and a trailing newline in a password is reported', () => {
   const both = 'data: {password: b3RoZXI=}\nstringData: {password: "correct-horse-battery\\n"}';
   const text = CLUSTER.replace('stringData: {password: correct-horse-battery}', both);
-  const [shop] = defineClusters(parseManifests('x', text));
-  expect(shop.warnings).toEqual([
-    'Secret app-user-password, key password: the password ends with a newline, which clients have to send as well',
-  ]);
+  const { users, secrets } = parseManifests('x', text);
+  expect([...users.values()].map((user) => observeUser(user, secrets).ready.message)).toContain(
+    'ready for use by ACLs; Secret app-user-password, key password: the password ends with a newline, which clients have to send as well',
+  );
 });
 
 test('a folder loads the manifests in it', () => {
@@ -240,17 +243,15 @@ test("a Snapshot uses its own backup location or its cluster's, with credentials
       'stringData: {AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret}\n---',
       `apiVersion: holdfast.dev/v1alpha1\nkind: Snapshot\nmetadata: {name: monday}\nspec: ${spec}\n`,
     ].join('\n');
-  const [shop] = defineClusters(
-    parseManifests('x', withSnapshot('{clusterName: shop, rdb: true}')),
-  );
-  expect(shop.snapshots).toMatchObject([
-    { name: 'monday', backups: { volumeClaim: { name: 'backups' } }, keys: {} },
-  ]);
-  expect(shop.inactive).toEqual(['rdb of monday']);
+  const keysOf = (text: string) => {
+    const { snapshots, secrets } = parseManifests('x', text);
+    const [{ spec }] = snapshots.values();
+    return resolveLocation(spec.backups, secrets, (problem) => expect.fail(problem)).keys;
+  };
+  expect(problems(withSnapshot('{clusterName: shop, rdb: true}'))).toEqual([]);
   const bucket = (secretName: string): string =>
     withSnapshot(`{clusterName: shop, backups: {s3: {bucket: b, secretName: ${secretName}}}}`);
-  const [{ snapshots }] = defineClusters(parseManifests('x', bucket('keys')));
-  expect(snapshots[0].keys).toEqual({
+  expect(keysOf(bucket('keys'))).toEqual({
     AWS_ACCESS_KEY_ID: 'id',
     AWS_SECRET_ACCESS_KEY: 'secret',
     AWS_SESSION_TOKEN: '',
@@ -264,15 +265,51 @@ test("a Snapshot uses its own backup location or its cluster's, with credentials
   );
   expect(problems(azure).join()).toMatch(/keys has no AZURE_STORAGE_KEY \[SecretInvalid\]/);
   const signed = azure.replace('AWS_ACCESS_KEY_ID', 'AZURE_STORAGE_SAS_TOKEN');
-  expect(defineClusters(parseManifests('x', signed))[0].snapshots[0].keys).toEqual({
+  expect(keysOf(signed)).toEqual({
     AZURE_STORAGE_KEY: '',
     AZURE_STORAGE_SAS_TOKEN: 'id',
   });
   expect(problems(withSnapshot('{clusterName: none}'))).toEqual([
     'Snapshot/monday: spec.clusterName: there is no MemoryCluster none',
   ]);
-  const noLocation = withSnapshot('{clusterName: shop}').replace(/\{backups: .*\}\}/, '{}');
-  expect(problems(noLocation).join()).toMatch(/no backup location: set spec\.backups/);
+  expect(problems(withSnapshot('{copyOf: sunday, backups: {volumeClaim: {name: other}}}'))).toEqual(
+    ['Snapshot/monday: spec.copyOf: sunday is not a Snapshot of a cluster in the manifests'],
+  );
+});
+
+test('a cluster is restored only from a Snapshot of an earlier cluster', () => {
+  const object = (kind: string, name: string, spec: object) => ({
+    apiVersion: 'holdfast.dev/v1alpha1',
+    kind,
+    metadata: { name },
+    spec,
+  });
+  const withLast = (spec: object): string =>
+    JSON.stringify({
+      kind: 'List',
+      items: [
+        object('MemoryCluster', 'shop', { snapshotName: 'monday' }),
+        object('MemoryCluster', 'test', { snapshotName: 'copy' }),
+        object('MemoryCluster', 'blog', spec),
+        object('Snapshot', 'monday', { clusterName: 'shop' }),
+        object('Snapshot', 'copy', {
+          copyOf: 'monday',
+          backups: { volumeClaim: { name: 'other' } },
+        }),
+      ],
+    });
+  const { manifests, unrestored } = selfContained(
+    parseManifests('x', withLast({ snapshotName: 'gone' })),
+  );
+  expect(unrestored).toEqual(['shop', 'blog']);
+  expect([...manifests.clusters.values()].map(({ spec }) => spec.snapshotName)).toEqual([
+    '',
+    'copy',
+    '',
+  ]);
+  expect(problems(withLast({ restoreFrom: { snapshotName: 'gone' } })).join()).toMatch(
+    /blog: .*gone is not a Snapshot of an earlier/,
+  );
 });
 
 test('an error names file, line, object, field, value and rule', () => {

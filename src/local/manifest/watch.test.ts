@@ -4,8 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { defineClusters } from '#local/definition.ts';
-import { loadManifests } from './manifest.ts';
-import { canWatch, ManifestWatch } from './watch.ts';
+import { validateManifests } from './manifest.ts';
+import { selfContained } from './problems.ts';
+import { canWatch, FileWatch } from './watch.ts';
 
 const HEAD = 'apiVersion: holdfast.dev/v1alpha1\nkind: MemoryCluster\nmetadata: {name: shop}\n';
 const manifest = (numShards: number) => `${HEAD}spec:\n  numShards: ${numShards}\n`;
@@ -21,26 +22,31 @@ beforeEach(() => {
 
 afterEach(() => rmSync(folder, { recursive: true }));
 
-function watching(path: string): ManifestWatch {
-  return new ManifestWatch([path], defineClusters(loadManifests([path])));
+function watching(path: string): FileWatch {
+  const watch = new FileWatch([path]);
+  expect(news(watch)).toEqual([2]);
+  return watch;
 }
 
 /** Returns the shard counts or problems that three polls report. */
-function news(watch: ManifestWatch): readonly (number | string)[] {
-  const reported = [watch.poll(), watch.poll(), watch.poll()].filter((saved) => saved !== null);
-  return reported.map((saved) =>
-    'problems' in saved ? saved.problems.join() : saved.definitions[0].spec.numShards,
-  );
+function news(watch: FileWatch): readonly (number | string)[] {
+  const reported = [watch.poll(), watch.poll(), watch.poll()].filter((files) => files !== null);
+  return reported.map((files) => {
+    try {
+      return defineClusters(selfContained(validateManifests(files)).manifests)[0].spec.numShards;
+    } catch (error) {
+      return String(error);
+    }
+  });
 }
 
-test('each atomic replacement is reported once, and a new comment is not reported', () => {
+test('each atomic replacement is reported once', () => {
   const watch = watching(file);
   for (const numShards of [3, 2]) {
     writeFileSync(`${file}~`, manifest(numShards));
     renameSync(`${file}~`, file);
     expect(news(watch)).toEqual([numShards]);
   }
-  writeFileSync(file, `${manifest(2)}# enough\n`);
   expect(news(watch)).toEqual([]);
 });
 

@@ -2,25 +2,15 @@
  * Detects changes to manifest files by polling their content. Unlike file system events, polling also detects renames
  * over a file, retargeted links, and changes in folders that are shared with a container.
  *
- * Invariant: content is validated only after two consecutive polls return it, and only once. A file that is still being
+ * Invariant: content is reported only after two consecutive polls return it, and only once. A file that is still being
  * written is therefore ignored.
  */
 import { statSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
-import {
-  validateManifests,
-  ManifestError,
-  type ManifestFile,
-  readManifestFiles,
-} from './manifest.ts';
+import { type ManifestFile, readManifestFiles } from './manifest.ts';
 
 /** The polling interval. A file must stay unchanged for this long before it is applied. */
 export const WATCH_MS = 500;
-
-export type Saved =
-  | { readonly definitions: readonly ClusterDefinition[] }
-  | { readonly problems: readonly string[] };
 
 /** Standard input and pipes can be read only once. */
 export function canWatch(paths: readonly string[]): boolean {
@@ -51,35 +41,5 @@ export class FileWatch {
     if (this.#isReported) return null;
     this.#isReported = true;
     return files;
-  }
-}
-
-export class ManifestWatch {
-  readonly #files: FileWatch;
-  #reported: Saved;
-
-  /** @param definitions the definitions from the first read. The files may have changed since. */
-  constructor(paths: readonly string[], definitions: readonly ClusterDefinition[]) {
-    this.#files = new FileWatch(paths);
-    this.#reported = { definitions };
-  }
-
-  /** Polls the files. Returns their new definitions or problems, or null if there is nothing new. */
-  poll(): Saved | null {
-    const files = this.#files.poll();
-    if (files === null) return null;
-    const saved = evaluate(files);
-    if (isDeepStrictEqual(saved, this.#reported)) return null;
-    this.#reported = saved;
-    return saved;
-  }
-}
-
-function evaluate(files: readonly ManifestFile[]): Saved {
-  try {
-    return { definitions: defineClusters(validateManifests(files)) };
-  } catch (error) {
-    if (error instanceof ManifestError) return { problems: error.problems };
-    throw error;
   }
 }

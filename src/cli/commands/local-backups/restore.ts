@@ -1,7 +1,7 @@
 /** The local form of `holdfast restore`: runs a new cluster with the data of a backup or of a past time. */
 import type { ReplayTask } from '#protocol/backup/archive-tasks.ts';
 import { clusterIdIn } from '#protocol/backup/names.ts';
-import type { Access, Expiry, RestoreTask } from '#protocol/backup/task.ts';
+import type { Access, ClusterAccess, Expiry, RestoreTask } from '#protocol/backup/task.ts';
 import {
   accessOf,
   BackupError,
@@ -23,9 +23,11 @@ import { ScratchFolder } from '#local/backups/scratch-folder.ts';
 import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
 import { clusterFiles } from '#local/files.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
+import { selfContained } from '#local/manifest/problems.ts';
 import { newShardsOf, sourceOf } from '#local/member-access.ts';
 import { keyMemoryBytes } from '#local/member-arguments.ts';
-import { readBasePort, RUN_OPTIONS, runClusters, type RunOptions } from '#cli/commands/local.ts';
+import { readBasePort, RUN_OPTIONS } from '#cli/commands/local.ts';
+import type { LocalRun } from '#cli/run-local.ts';
 
 export const EXPIRY_FLAG = {
   type: 'string',
@@ -34,7 +36,7 @@ export const EXPIRY_FLAG = {
   fallback: '`keep`',
 } as const satisfies Flag;
 
-interface NewCluster extends RunOptions {
+interface NewCluster extends Omit<LocalRun, 'paths'> {
   readonly definition: ClusterDefinition;
   readonly expiry: Expiry;
 }
@@ -95,10 +97,16 @@ export function readExpiry({ expiry = 'keep' }: ParsedFlags): Expiry {
 
 function readNewCluster(options: ParsedFlags, files: readonly string[]): NewCluster {
   const expiry = readExpiry(options);
-  const definitions = defineClusters(loadManifests(files));
+  const manifests = loadManifests(files);
+  const definitions = defineClusters(selfContained(manifests).manifests);
   if (definitions.length !== 1)
     throw new UsageError('restore requires manifests with exactly one MemoryCluster');
   const [definition] = definitions;
+  if (definition.spec.restoreFrom !== undefined) {
+    throw new BackupError(
+      'restore takes the backup as an argument: remove spec.restoreFrom from the manifest',
+    );
+  }
   const directory = String(options['data'] ?? '.data');
   if (sourceOf(clusterFiles(directory, definition.name), definition) !== null) {
     throw new BackupError(
@@ -107,14 +115,7 @@ function readNewCluster(options: ParsedFlags, files: readonly string[]): NewClus
     );
   }
   const once = options['once'] === true;
-  return {
-    definition,
-    expiry,
-    directory,
-    basePort: readBasePort(options),
-    once,
-    testCommands: false,
-  };
+  return { definition, manifests, expiry, directory, basePort: readBasePort(options), once };
 }
 
 /** Restores through a temporary backup, which is complete and checked before any member starts. */
@@ -143,16 +144,16 @@ async function check(cluster: NewCluster, backup: Backup): Promise<void> {
 }
 
 async function start(cluster: NewCluster, backup: Backup, onUploaded?: () => void): Promise<void> {
-  await runClusters([cluster.definition], {
-    ...cluster,
-    restoredFrom: clusterIdIn(backup.manifest),
-    bringContent: async (members) => {
-      const task = { ...taskFields(cluster, backup), task: 'restore', cluster: members } as const;
-      const { leftOut } = await runTask(task, 'restored');
-      for (const what of leftOut) console.log(`omitted: ${what}`);
-      onUploaded?.();
-    },
-  });
+  const bringContent = async (members: ClusterAccess): Promise<void> => {
+    const task = { ...taskFields(cluster, backup), task: 'restore', cluster: members } as const;
+    const { leftOut } = await runTask(task, 'restored');
+    for (const what of leftOut) console.log(`omitted: ${what}`);
+    onUploaded?.();
+  };
+  // Loaded on demand, so that other subcommands start faster.
+  const { runLocal } = await import('#cli/run-local.ts');
+  const clusterOptions = { bringContent, restoredFrom: clusterIdIn(backup.manifest) };
+  await runLocal({ ...cluster, paths: [], clusterOptions });
 }
 
 function taskFields(

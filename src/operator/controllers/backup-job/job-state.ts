@@ -85,11 +85,6 @@ export function lastReport(text: string): Report | null {
   return null;
 }
 
-export function percentageOf(report: Report | null): number | null {
-  if (report?.type !== 'progress' || report.totalBytes <= 0) return null;
-  return Math.min(100, Math.floor((100 * report.doneBytes) / report.totalBytes));
-}
-
 /** Returns the termination message of the pod's container. */
 export function terminationMessage(pod: KubeObject): string {
   return stringAt(terminated(pod), 'message');

@@ -4,7 +4,8 @@
  */
 import { keyOf } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { lastReport, percentageOf } from './job-state.ts';
+import { lastReport } from './job-state.ts';
+import { percentageOf } from '#control/snapshot/job-state.ts';
 
 /** After this time without progress, a job is reported and no longer pauses slot migration. */
 export const NO_PROGRESS_MS = 5 * 60_000;

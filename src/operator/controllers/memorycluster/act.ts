@@ -6,7 +6,7 @@
  * failed request to a member is left to the next reconcile. Any other failure, such as a lost connection to the API
  * server, skips the later phases, and the next reconcile plans again.
  */
-import { isPermanentRefusal, NodeClientError } from '#clients/admin/errors.ts';
+import { NodeClientError } from '#clients/admin/errors.ts';
 import { surveySlots } from '#clients/admin/slot-survey.ts';
 import { ANNOTATIONS, LABELS, peerTlsSecretName, restoreJobName } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
@@ -26,11 +26,13 @@ import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { podSettings, senderReference } from '#control/resources/backup-job.ts';
 import type { ClusterContext, Manifest } from '#control/resources/manifest.ts';
+import type { CommandRun } from '#control/shards/actions.ts';
+import { resultText } from '#control/shards/commands.ts';
+import { sendAction } from '#control/shards/send.ts';
 import { divide } from '#control/topology/slot-assignment.ts';
-import type { Action, CertificateAction, CommandRun } from './actions.ts';
+import type { Action, CertificateAction, MemberRequest, RetireRecordedShard } from './actions.ts';
 import { phaseOf } from './actions.ts';
 import type { CompanionObjects } from './companions/objects.ts';
-import { refusalText } from './commands.ts';
 import { needsOf, objectOf } from './dependencies.ts';
 import { memberListOf } from './membership/member-list.ts';
 import type { MemberPool } from './membership/member-pool.ts';
@@ -66,19 +68,6 @@ const MAY_TARGET_DELETED_OBJECT: ReadonlySet<Action['type']> = new Set([
   'mark-retired',
   'delete-unbound-claim',
 ]);
-
-type MemberActionType =
-  | 'bootstrap'
-  | 'join'
-  | 'change-membership'
-  | 'set-aside'
-  | 'put-peers'
-  | 'put-settings'
-  | 'put-moves'
-  | 'retire-shard'
-  | 'promote-shard'
-  | 'switchover'
-  | 'recover';
 
 /** The result of a command that was requested by annotation. */
 export interface CommandResult extends CommandRun {
@@ -281,82 +270,25 @@ class Run implements Outcome {
     }
   }
 
-  async #sendToMember(action: Extract<Action, { type: MemberActionType }>): Promise<void> {
+  async #sendToMember(action: MemberRequest): Promise<void> {
     const { members, env } = this.#tools;
-    const client = members.client(this.#key, action.member);
+    const { type, member } = action;
+    const client = members.client(this.#key, member);
     if (client === null) return;
-    switch (action.type) {
-      case 'bootstrap':
-        await client.bootstrap(action.record);
-        this.progressed = true;
-        return;
-      case 'join':
-        await client.join(action.record);
-        this.#progress(action.member, 'joining with an empty disk');
-        return;
-      case 'change-membership': {
-        const { change, memberId, configIndex, term } = action;
-        await client.changeMembership({ change, memberId, configIndex, term });
-        this.#progress(action.member, `${change} ${memberId}`);
-        return;
-      }
-      case 'set-aside': {
-        const { memberId, reason, configIndex, term } = action;
-        await client.archiveData({ memberId, reason, configIndex, term });
-        this.#progress(action.member, `archiving the data of ${memberId}: ${reason}`);
-        return;
-      }
-      case 'put-peers':
-        await client.putPeers(action.peers);
-        members.recordPeersSent(this.#key, action.member, action.hash);
-        return;
-      case 'put-settings':
-        await client.putSettings(action.settings);
-        this.progressed = true;
-        return;
-      case 'put-moves':
-        await client.putMigrations({ to: action.to });
-        return;
-      case 'retire-shard':
-        await client.retire();
-        await this.#markRetired(action);
-        return;
-      case 'promote-shard':
-        await client.promote({ epoch: action.epoch, token: action.token });
-        this.progressed = true;
-        return;
-      case 'recover': {
-        const { command, request, member } = action;
-        const result = await client.recover({ ...request, orderedMs: Date.now() }).then(
-          () => 'Done',
-          (error: unknown) => refusalOf(error),
-        );
-        this.commands.push({ ...command, result, refusedWriteMs: null });
-        this.#progress(member, `${command.name}: ${result}`);
-        return;
-      }
-      case 'switchover': {
-        const { configIndex, term, target, command } = action;
-        const { refusedWriteMs } = await client.switchover({
-          configIndex,
-          term,
-          ...(target === '' ? {} : { target }),
-        });
-        env.log.info(
-          { cluster: this.#key, member: action.member, refusedWriteMs },
-          'switchover completed',
-        );
-        if (command !== null) this.commands.push({ ...command, result: 'Done', refusedWriteMs });
-        this.progressed = true;
-      }
+    const { refusal, refusedWriteMs } = await sendAction(client, action);
+    if ('command' in action && action.command !== null) {
+      this.commands.push({ ...action.command, result: resultText(refusal), refusedWriteMs });
     }
+    if (action.type === 'put-peers') members.recordPeersSent(this.#key, member, action.hash);
+    else if (action.type === 'retire-shard') await this.#markRetired(action);
+    else if (type !== 'put-moves') this.progressed = true;
+    const fields = { cluster: this.#key, member };
+    if (type === 'switchover') env.log.info({ ...fields, refusedWriteMs }, 'switchover completed');
+    const what = membershipText(action, refusal);
+    if (what !== '') env.log.info({ ...fields, what }, 'membership step');
   }
 
-  async #markRetired({
-    record,
-    uid,
-    waitsSince,
-  }: Extract<Action, { type: 'retire-shard' }>): Promise<void> {
+  async #markRetired({ record, uid, waitsSince }: RetireRecordedShard): Promise<void> {
     const { applier, log } = this.#tools.env;
     const mark =
       waitsSince === undefined
@@ -364,11 +296,6 @@ class Run implements Outcome {
         : { annotations: { [ANNOTATIONS.retiredAt]: waitsSince } };
     await applier.patchMetadata('ConfigMap', this.#context.namespace, record, { uid, ...mark });
     if (waitsSince === undefined) log.info({ cluster: this.#key, record }, 'shard retired');
-  }
-
-  #progress(member: string, what: string): void {
-    this.#tools.env.log.info({ cluster: this.#key, member, what }, 'membership step');
-    this.progressed = true;
   }
 
   async #certify(action: CertificateAction): Promise<void> {
@@ -487,9 +414,11 @@ async function exists(answer: Promise<unknown>): Promise<boolean> {
   }
 }
 
-/** Returns the command result for a member's permanent refusal. Rethrows any other error. */
-function refusalOf(error: unknown): string {
-  if (!isPermanentRefusal(error)) throw error;
-  const { message } = error.details;
-  return refusalText(typeof message === 'string' ? message : error.code);
+/** Describes a membership step for the log; '' for other requests. */
+function membershipText(action: MemberRequest, refusal: string): string {
+  if (action.type === 'join') return 'joining with an empty disk';
+  if (action.type === 'change-membership') return `${action.change} ${action.memberId}`;
+  if (action.type === 'set-aside')
+    return `archiving the data of ${action.memberId}: ${action.reason}`;
+  return action.type === 'recover' ? `recovery: ${resultText(refusal)}` : '';
 }

@@ -2,15 +2,7 @@
  * Defines the actions that plan() can return for a MemoryCluster. Every action is idempotent, and a crash between any
  * two actions is safe.
  */
-import type {
-  BootstrapRecord,
-  MembershipRequest,
-  MigrationRequest,
-  PeerHint,
-  RecoverRequest,
-  ArchiveDataRequest,
-  Settings,
-} from '#protocol/admin/wire.ts';
+import type { Settings } from '#protocol/admin/wire.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Repair } from '#operator/controllers/backup-job/job-state.ts';
 import type { ArchiverRequest } from '#control/resources/archiver.ts';
@@ -19,7 +11,7 @@ import type { Manifest } from '#control/resources/manifest.ts';
 import type { PlaceholderInputs, PodResources } from './scheduling/placeholder-pod.ts';
 import type { ReplicatorRequest } from '#control/resources/replicator.ts';
 import type { Owner } from '#control/topology/balance.ts';
-import type { Promotion } from '#control/topology/following/plan.ts';
+import type { PutPeers, RetireShard, ShardAction } from '#control/shards/actions.ts';
 import type { CaName, SignerStep } from './observed.ts';
 
 /** One write to a CA's Secret; see security/ca-rotation.ts. */
@@ -64,15 +56,28 @@ export interface PlaceholderRequest extends PlaceholderInputs {
   readonly volume: string;
 }
 
+export interface RetireRecordedShard extends RetireShard {
+  /** The name of the bootstrap record's ConfigMap, which is marked as retired afterward. */
+  readonly record: string;
+  readonly uid: string;
+  /** If set, the record only gets this time (RFC 3339), because the archiver still needs the shard. */
+  readonly waitsSince?: string;
+}
+
+/** The actions that are requests to a member. */
+export type MemberRequest =
+  | ShardAction
+  | RetireRecordedShard
+  | (PutPeers & { readonly hash: string });
+
 export type Action =
+  | MemberRequest
   | CertificateAction
   | ApplyArchiver
   | { readonly type: 'delete-archiver' }
   | ApplyReplicator
   /** A stopped replicator keeps its spool. */
   | { readonly type: 'stop-replicator' | 'delete-replicator' }
-  /** End following in the shard of this primary. */
-  | ({ readonly type: 'promote-shard' } & Promotion)
   /** Annotate the pod, so that the kubelet updates its mounted Secrets. */
   | {
       readonly type: 'refresh-pod';
@@ -88,59 +93,17 @@ export type Action =
   | { readonly type: 'delete-unbound-claim'; readonly claim: KubeObject }
   /** Store the settings in their Secret before they are sent to any member. */
   | { readonly type: 'store-settings'; readonly settings: Settings }
-  | { readonly type: 'bootstrap'; readonly member: string; readonly record: BootstrapRecord }
-  /** Give the bootstrap record to a member with an empty disk that the record does not name. */
-  | { readonly type: 'join'; readonly member: string; readonly record: BootstrapRecord }
-  /** Sent to the leader, `member`. */
-  | ({ readonly type: 'change-membership'; readonly member: string } & MembershipRequest)
-  | ({ readonly type: 'set-aside'; readonly member: string } & ArchiveDataRequest)
-  | {
-      readonly type: 'put-peers';
-      readonly member: string;
-      readonly hash: string;
-      readonly peers: readonly PeerHint[];
-    }
-  | { readonly type: 'put-settings'; readonly member: string; readonly settings: Settings }
   | {
       readonly type: 'label-pod';
       readonly pod: string;
       readonly uid: string;
       readonly role: string;
     }
-  | {
-      readonly type: 'switchover';
-      readonly member: string;
-      readonly configIndex: number;
-      readonly term: number;
-      /** The target's memberId; '' lets the primary choose. */
-      readonly target: string;
-      /** The command that requested the switchover, to be recorded in the status. */
-      readonly command: CommandRun | null;
-    }
-  /** Force a shard that lost its majority to continue with this member, as an administrator requested. */
-  | {
-      readonly type: 'recover';
-      readonly member: string;
-      readonly request: Omit<RecoverRequest, 'orderedMs'>;
-      readonly command: CommandRun;
-    }
-  /** Send a shard's primary the slots that it must migrate, and their targets. */
-  | ({ readonly type: 'put-moves'; readonly member: string } & MigrationRequest)
   /** Compute the slot assignment from the slot sizes that these primaries report, and store it. */
   | {
       readonly type: 'divide-slots';
       readonly members: readonly string[];
       readonly shards: readonly Owner[];
-    }
-  /** Make an empty shard refuse further slots, then mark its bootstrap record as retired. */
-  | {
-      readonly type: 'retire-shard';
-      readonly member: string;
-      /** The name of the record's ConfigMap. */
-      readonly record: string;
-      readonly uid: string;
-      /** If set, the record only gets this time (RFC 3339), because the archiver still needs the shard. */
-      readonly waitsSince?: string;
     }
   | {
       readonly type: 'remove-object';
@@ -199,12 +162,6 @@ export interface ObjectReference {
 export interface ClaimReference {
   readonly name: string;
   readonly uid: string;
-}
-
-/** A command given by annotation. */
-export interface CommandRun {
-  readonly name: string;
-  readonly token: string;
 }
 
 /**

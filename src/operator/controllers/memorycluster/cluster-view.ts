@@ -11,11 +11,11 @@ import { logStorageSize, planMemory, smallestStorageBytes } from '#control/resou
 import type { MemoryPlan } from '#control/resources/memory.ts';
 import { followingPause } from '#control/topology/following/inputs.ts';
 import type { Member } from '#control/topology/members.ts';
-import { planResharding, unownedSlots } from '#control/topology/resharding.ts';
+import { planResharding } from '#control/topology/resharding.ts';
 import type { Resharding } from '#control/topology/resharding.ts';
 import { departedMembers } from '#control/topology/shard.ts';
 import type { ShardView } from '#control/topology/shard.ts';
-import type { SlotRange } from '#control/topology/slots.ts';
+import { type SlotOwnership, slotOwnership } from '#control/status/facts.ts';
 import { accept } from './accept.ts';
 import type { DesiredState } from './accept.ts';
 import { type ArchiveWait, isWaiting, migrationPause, suspensionWait } from './archive/waits.ts';
@@ -31,7 +31,7 @@ import { storedAssignment } from './resharding/slot-assignment.ts';
 import { viewShards } from './shard-views.ts';
 import { allClaimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
 
-export interface ClusterView {
+export interface ClusterView extends SlotOwnership {
   readonly observed: Observed;
   readonly intent: DesiredState;
   readonly context: ClusterContext;
@@ -44,10 +44,6 @@ export interface ClusterView {
   /** Members that have left but still have Kubernetes objects. */
   readonly departed: readonly Member[];
   readonly shards: readonly ShardView[];
-  /** Shards that own slots, or will once they are formed. Excludes empty shards that are being added or removed. */
-  readonly settled: readonly ShardView[];
-  /** Slots that no shard owns because their shard lost its disks. */
-  readonly unowned: readonly SlotRange[];
   readonly resharding: Resharding;
   readonly zones: ReadonlyMap<string, string>;
   readonly claimGenerations: ReadonlyMap<string, number>;
@@ -130,8 +126,7 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
     members,
     departed,
     shards,
-    settled: shards.filter((shard) => !hasNoSlots(shard, intent, observed)),
-    unowned: unownedOf(observed, shards),
+    ...slotOwnership(shards, planned, observed.previous),
     resharding: reshardingOf({ observed, context, shards }, pause),
     zones,
     claimGenerations,
@@ -174,21 +169,6 @@ export function capacityOf(claim: KubeObject | undefined): readonly number[] {
   return bytes === 0 ? [] : [bytes];
 }
 
-/** Returns true if the shard is being added or removed and owns no slots, so no client depends on it. */
-function hasNoSlots(
-  { name, record, leaving, primary }: ShardView,
-  { shards }: DesiredState,
-  { previous }: Observed,
-): boolean {
-  const before = previous?.shards.find((shard) => shard.name === name);
-  const isAdded =
-    record === undefined
-      ? before?.bootstrapped !== true && shards.find((shard) => shard.name === name)?.added === true
-      : record.slots.length === 0;
-  const slots = primary?.status.slots ?? before?.slots ?? [];
-  return (isAdded || leaving) && slots.length === 0;
-}
-
 /**
  * Returns why a backup pauses slot migration, or ''. Each shard is captured at a different moment, so a key that
  * migrates in between could be in neither part. A backup job that is refused, retrying or without progress does not
@@ -201,11 +181,6 @@ function pauseOf({ snapshots }: Observed): string {
   );
   if (making === undefined) return '';
   return `slot migration is paused until Snapshot ${making.name} has captured every shard`;
-}
-
-function unownedOf({ previous }: Observed, shards: readonly ShardView[]): readonly SlotRange[] {
-  if (!shards.every(({ record }) => record !== undefined)) return [];
-  return unownedSlots(shards, previous?.shards ?? []) ?? [];
 }
 
 /** Returns the cluster ID for the peer CA. A lost CA is recreated with the ID of the existing cluster. */

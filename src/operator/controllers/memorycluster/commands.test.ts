@@ -1,7 +1,7 @@
 /** Tests that a command annotation runs once for each token. */
 import { expect, test } from 'vitest';
 import { invariant } from '#base/invariant.ts';
-import { withCommands } from './commands.ts';
+import { withCommands } from '#control/shards/commands.ts';
 import type { Observed } from './observed.ts';
 import { plan } from './plan.ts';
 import { NOW, serving } from './testing/observations.ts';

@@ -13,7 +13,7 @@ import { act } from './act.ts';
 import type { CommandResult, Outcome } from './act.ts';
 import { CompanionObjects } from './companions/objects.ts';
 import { ArchiverObserver } from './archive/archiver-observer.ts';
-import { commandEvents, type CommandsRun, withCommands } from './commands.ts';
+import { commandEvents, type CommandsRun, withCommands } from '#control/shards/commands.ts';
 import { FollowingObserver } from './following/observer.ts';
 import { MemberPool } from './membership/member-pool.ts';
 import { NodeReader } from './membership/nodes.ts';

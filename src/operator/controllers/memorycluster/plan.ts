@@ -3,10 +3,12 @@
  * only on the observed state and the time. It is level-triggered: the same state gives the same plan, and every action
  * is idempotent.
  */
-import type { MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { ConditionValue } from '#api/schema/blocks.ts';
 import type { ClusterContext } from '#control/resources/manifest.ts';
 import type { EventInput } from '#control/status/event.ts';
+import { failoverActions } from '#control/shards/commands.ts';
+import { reshardingEvents, shardEvents } from '#control/status/shard-events.ts';
 import { phaseOf } from './actions.ts';
 import type { Action } from './actions.ts';
 import { archiveEvents, archiverActions, reportArchive } from './archive/archiver-plan.ts';
@@ -16,7 +18,6 @@ import { restoreActions } from './backups/restore.ts';
 import { automaticSnapshots } from './backups/snapshots.ts';
 import { viewCluster } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
-import { commandActions } from './commands.ts';
 import { externalActions } from './external/actions.ts';
 import { followActions, followRequeueMs, planFollow } from './following/actions.ts';
 import { followEvents } from './following/events.ts';
@@ -25,14 +26,14 @@ import { membershipActions, rebuildEvents } from './membership/membership.ts';
 import { recoveryActions } from './membership/recovery.ts';
 import { objectActions } from './objects.ts';
 import type { Observed } from './observed.ts';
-import { migrationActions, reshardingEvents } from './resharding/migration.ts';
+import { migrationActions } from './resharding/migration.ts';
 import type { UpgradeState } from './rollout/fleet.ts';
 import { planOperations } from './rollout/requested-operations.ts';
 import { planRollout, roleActions } from './rollout/rollout.ts';
 import { planUpgrade, upgradeStateOf } from './rollout/upgrade.ts';
 import { planRotation, rotationEvents } from './security/ca-rotation.ts';
 import { certificateActions } from './security/certificate-plan.ts';
-import { spreadOf } from './status/conditions.ts';
+import { factsOf, spreadOf } from './status/conditions.ts';
 import { isOrdinary } from './status/ordinary-reasons.ts';
 import { report, reportUnreadable } from './status/report.ts';
 import { planDeletion } from './storage/deletion.ts';
@@ -90,6 +91,7 @@ export function plan(observed: Observed, now: string): Plan {
   const status = report(
     {
       view,
+      facts: factsOf(view, settings),
       settings,
       operations,
       rollout,
@@ -137,7 +139,7 @@ export function plan(observed: Observed, now: string): Plan {
     ...peerActions(view),
     ...externalActions(view, rollout, now),
     ...roleActions(view),
-    ...commandActions(view),
+    ...failoverActions(observed, view.shards),
     ...recoveryActions(view),
     ...rollout.actions,
     ...archiverActions(view, status, now),
@@ -233,51 +235,7 @@ function statusEvents(
     const note = `restarts are deferred until the maintenance window at ${notBefore}; set the annotation holdfast.dev/apply-now to start them now`;
     events.push({ type: 'Normal', reason: 'ChangeWaits', action: 'Rollout', note });
   }
-  for (const shard of status.shards) {
-    const was = observed.previous?.shards.find(({ name }) => name === shard.name);
-    if (shard.bootstrapped && was?.bootstrapped !== true) {
-      const note = `shard ${shard.name} is formed: ${shard.members.map(({ name }) => name).join(', ')}`;
-      events.push({ type: 'Normal', reason: 'ShardFormed', action: 'Bootstrap', note });
-    }
-    events.push(...newVoterEvents(observed, shard, was), ...removalEvents(shard, was));
-    if (
-      was?.primary !== undefined &&
-      shard.primary !== undefined &&
-      was.primary !== shard.primary
-    ) {
-      const note = `shard ${shard.name}: the primary changed from ${was.primary} to ${shard.primary}`;
-      events.push({ type: 'Normal', reason: 'PrimaryChanged', action: 'Observe', note });
-    }
-  }
-  return events;
-}
-
-/** Returns Events for added or replaced members that have just become voters. */
-function newVoterEvents(
-  observed: Observed,
-  shard: ShardStatus,
-  was: ShardStatus | undefined,
-): readonly EventInput[] {
-  const first = observed.records.get(shard.name)?.voters ?? [];
-  return shard.members.flatMap(({ name, memberId = '', voter }): EventInput[] => {
-    const before = was?.members.find((member) => member.name === name);
-    const voted = before === undefined || (before.memberId === memberId && before.voter);
-    if (!voter || voted || first.some((known) => known.memberId === memberId)) return [];
-    const isOld = first.some((known) => known.name === name);
-    const what = isOld ? 'rejoined with a new disk' : 'joined its shard';
-    const note = `${name} ${what} and is now a voter with member ID ${memberId}`;
-    const reason = isOld ? 'MemberReplaced' : 'MemberAdded';
-    return [{ type: 'Normal', reason, action: 'Replace', note }];
-  });
-}
-
-function removalEvents(shard: ShardStatus, was: ShardStatus | undefined): readonly EventInput[] {
-  const names = new Set(shard.members.map(({ name }) => name));
-  const gone = (was?.members ?? []).filter(({ name }) => !names.has(name));
-  return gone.map(({ name }): EventInput => {
-    const note = `${name} has left shard ${shard.name}`;
-    return { type: 'Normal', reason: 'MemberRemoved', action: 'Remove', note };
-  });
+  return [...events, ...shardEvents(observed.previous, status, observed.records)];
 }
 
 function eventOf(

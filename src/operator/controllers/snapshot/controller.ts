@@ -1,27 +1,25 @@
-/**
- * Reconciles one Snapshot. The result of a backup job is written to the status first, and the job is deleted only after
- * that status is read back. No result is lost and no task runs twice, even if the operator crashes.
- */
-import { withDefaultLocation } from '#api/default-location.ts';
+/** Runs the Snapshot controller on Kubernetes, where a backup job is a Job. */
+import type { BackupLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import { backupJobName, FINALIZERS } from '#api/names.ts';
 import { isRefusal } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { stringAt } from '#kube/object.ts';
-import { BackupJobs, NO_BACKUP_JOB } from '#operator/controllers/backup-job/backup-jobs.ts';
+import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { needsOtherPod } from '#operator/controllers/backup-job/job-state.ts';
-import type { BackupJobState } from '#control/snapshot/job-state.ts';
-import { parsed } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import type { OperatorConfig } from '#operator/controllers/memorycluster/observed.ts';
 import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
 import { podHash, senderReference, taskHash } from '#control/resources/backup-job.ts';
 import type { BackupJobRequest, PodInputs } from '#control/resources/backup-job.ts';
-import { planSnapshot } from '#control/snapshot/plan.ts';
+import {
+  reconcileSnapshot,
+  type SnapshotJob,
+  type SnapshotPlatform,
+} from '#control/snapshot/controller.ts';
+import type { BackupJobState } from '#control/snapshot/job-state.ts';
 import type { SnapshotPlan } from '#control/snapshot/plan.ts';
-import type { ObservedSnapshot, JobInput } from '#control/snapshot/step.ts';
-import { clusterNameOf, nextTask, podSettingsOf } from '#control/snapshot/task.ts';
-import type { SnapshotTask } from '#control/snapshot/task.ts';
+import type { JobInput, ObservedSnapshot } from '#control/snapshot/step.ts';
+import { podSettingsOf, type SnapshotTask } from '#control/snapshot/task.ts';
 
 const TASKS: readonly SnapshotTask[] = [
   'backup',
@@ -33,13 +31,17 @@ const TASKS: readonly SnapshotTask[] = [
   'remove',
 ];
 
-export class SnapshotController {
+export class SnapshotController implements SnapshotPlatform {
+  readonly clusterDomain: string;
+  readonly defaultLocation: BackupLocation | null;
   readonly #env: ControllerEnv;
   readonly #operator: OperatorConfig;
   readonly #backupJobs: BackupJobs;
   readonly #certificates: CertificateStore;
 
   constructor(env: ControllerEnv, operator: OperatorConfig) {
+    this.clusterDomain = operator.clusterDomain;
+    this.defaultLocation = operator.backups;
     this.#env = env;
     this.#operator = operator;
     this.#backupJobs = new BackupJobs(env);
@@ -48,74 +50,60 @@ export class SnapshotController {
 
   async reconcile(key: string): Promise<number | null> {
     const object = this.#env.caches.Snapshot.get(key);
-    if (object === undefined) return null;
-    const { namespace = '' } = object.metadata;
-    const snapshot = parsed('Snapshot', object);
-    const task = snapshot.ok ? nextTask(snapshot.value) : null;
-    const found =
-      task === null
-        ? NO_BACKUP_JOB
-        : await this.#backupJobs.observe(namespace, nameOf(object, task));
-    const { job, repair } = found;
-    const observed = this.#observe(object, snapshot, job);
-    const now = new Date().toISOString();
-    let plan = planSnapshot(observed, now);
-    if (plan.send !== null && task !== null) {
-      // The finalizer must exist before there is any backup to delete.
-      if (await this.#updateFinalizers(object, plan)) return null;
-      const refusal = await this.#startJob(object, observed, task, plan.send);
-      if (refusal !== '') plan = planSnapshot({ ...observed, refusal }, now);
-    }
-    if (await this.#updateFinalizers(object, plan)) return null;
-    const { applier, recorder } = this.#env;
-    await applier.patchStatus(object, plan.status);
-    for (const event of plan.events) await recorder.record(object, event);
-    if (repair !== undefined) await this.#backupJobs.repair(namespace, repair);
-    const { send: wanted } = planSnapshot({ ...observed, backupJob: NO_BACKUP_JOB.job }, now);
-    const isOutdated =
-      wanted !== null &&
-      (needsOtherPod(found, () => podHash(this.#podInputs(observed, wanted))) ||
-        (task === 'backup' && isCapturing(job) && found.taskHash !== taskHash(wanted.task)));
-    await this.#deleteFinishedJobs(object, plan.dismiss || isOutdated ? null : task);
-    return plan.requeueAfterMs;
+    return object === undefined ? null : await reconcileSnapshot(this, object);
   }
 
-  #observe(
-    object: KubeObject,
-    snapshot: ObservedSnapshot['snapshot'],
-    backupJob: BackupJobState,
-  ): ObservedSnapshot {
-    const { caches } = this.#env;
-    const { namespace = '', generation = 0 } = object.metadata;
-    const original = caches.Snapshot.get(`${namespace}/${stringAt(object, 'spec', 'copyOf')}`);
-    const source = original === undefined ? null : parsed('Snapshot', original);
-    const clusterName = snapshot.ok ? clusterNameOf(snapshot.value, source) : '';
-    const cluster = caches.MemoryCluster.get(`${namespace}/${clusterName}`);
+  find(
+    kind: 'MemoryCluster' | 'Snapshot',
+    namespace: string,
+    name: string,
+  ): KubeObject | undefined {
+    return this.#env.caches[kind].get(`${namespace}/${name}`);
+  }
+
+  async observeJob(object: KubeObject, task: SnapshotTask): Promise<SnapshotJob> {
+    const { namespace = '' } = object.metadata;
+    const found = await this.#backupJobs.observe(namespace, nameOf(object, task));
     return {
-      generation,
-      snapshot,
-      cluster:
-        cluster === undefined
-          ? null
-          : withDefaultLocation(parsed('MemoryCluster', cluster), this.#operator.backups),
-      source,
-      clusterDomain: this.#operator.clusterDomain,
-      backupJob,
-      refusal: '',
+      state: found.job,
+      start: (input, observed) => this.#startJob(object, observed, task, input),
+      maintain: async (wanted, observed) => {
+        if (found.repair !== undefined) await this.#backupJobs.repair(namespace, found.repair);
+        if (wanted === null) return false;
+        if (needsOtherPod(found, () => podHash(this.#podInputs(observed, wanted)))) return true;
+        return (
+          task === 'backup' && isCapturing(found.job) && found.taskHash !== taskHash(wanted.task)
+        );
+      },
     };
   }
 
-  /** Writes the finalizers if they change, and returns true if so. The write triggers another reconcile. */
-  async #updateFinalizers(object: KubeObject, plan: SnapshotPlan): Promise<boolean> {
-    if (plan.finalizers === null) return false;
+  async deleteJobs(object: KubeObject, kept: SnapshotTask | null): Promise<void> {
+    const { namespace = '' } = object.metadata;
+    for (const task of TASKS) {
+      const name = nameOf(object, task);
+      if (task === kept || !this.#backupJobs.exists(namespace, name)) continue;
+      await this.#backupJobs.delete(namespace, name);
+    }
+  }
+
+  /** A write triggers another reconcile. */
+  async setFinalizer(object: KubeObject, isNeeded: boolean): Promise<boolean> {
+    const { finalizers: present = [], deletionTimestamp } = object.metadata;
     const { finalizers } = this.#env;
     const ours = FINALIZERS.objectStore;
+    if (present.includes(ours) === isNeeded) return false;
+    const others = present.filter((one) => one !== ours);
     // A live Snapshot loses the finalizer if its policy changes to Retain, which the library does not provide for.
-    const isReleased =
-      object.metadata.deletionTimestamp === undefined && !plan.finalizers.includes(ours);
-    if (isReleased) await finalizers.setFinalizers('Snapshot', object, plan.finalizers);
+    if (deletionTimestamp === undefined && !isNeeded)
+      await finalizers.setFinalizers('Snapshot', object, others);
     else await finalizers.advanceFinalizer('Snapshot', object, ours);
     return true;
+  }
+
+  async report(object: KubeObject, { status, events }: SnapshotPlan): Promise<void> {
+    await this.#env.applier.patchStatus(object, status);
+    for (const event of events) await this.#env.recorder.record(object, event);
   }
 
   /** Creates the backup job. Returns the API server's rejection message, or '' on success. */
@@ -160,20 +148,6 @@ export class SnapshotController {
     const identity = await this.#certificates.backupJobIdentity({ name, namespace, uid });
     if (identity === null) throw new Error(`cluster ${name} has no peer CA`);
     return { cluster: name, identity };
-  }
-
-  /**
-   * Deletes the backup jobs that are no longer needed.
-   *
-   * @param busy the task in progress, whose job is kept
-   */
-  async #deleteFinishedJobs(object: KubeObject, busy: SnapshotTask | null): Promise<void> {
-    const { namespace = '' } = object.metadata;
-    for (const task of TASKS) {
-      const name = nameOf(object, task);
-      if (task === busy || !this.#backupJobs.exists(namespace, name)) continue;
-      await this.#backupJobs.delete(namespace, name);
-    }
   }
 }
 

@@ -97,8 +97,8 @@ function complete(): SnapshotStatus {
 }
 
 test("the backup task contains the members' addresses and the backup location", () => {
-  const { send, status, finalizers } = planSnapshot(observed(), NOW);
-  expect(finalizers).toBeNull();
+  const { send, status, needsFinalizer } = planSnapshot(observed(), NOW);
+  expect(needsFinalizer).toBe(false);
   expect(status).toMatchObject({
     phase: 'creating',
     startedAt: NOW,
@@ -377,13 +377,13 @@ const GOING = { deletionTimestamp: LATER, finalizers: ['other', FINALIZER] };
 
 test('deletionPolicy Delete keeps the Snapshot until its backup is deleted', () => {
   const status = complete();
-  expect(planSnapshot(observed({ ...DELETE, status }), LATER).finalizers).toEqual([FINALIZER]);
+  expect(planSnapshot(observed({ ...DELETE, status }), LATER).needsFinalizer).toBe(true);
   const going = { ...DELETE, status, metadata: GOING };
   const removing = planSnapshot(observed(going), LATER);
-  expect(removing).toMatchObject({ finalizers: null, status: { phase: 'deleting' } });
+  expect(removing).toMatchObject({ needsFinalizer: true, status: { phase: 'deleting' } });
   expect(removing.send?.task).toMatchObject({ task: 'remove', manifest: OBJECT });
   const backupJob: BackupJobState = { state: 'done', result: { type: 'removed' } };
-  expect(planSnapshot(observed({ ...going, backupJob }), LATER).finalizers).toEqual(['other']);
+  expect(planSnapshot(observed({ ...going, backupJob }), LATER).needsFinalizer).toBe(false);
 });
 
 test('a failed backup deletion is retried, or skipped if the policy changes to Retain', () => {
@@ -391,23 +391,23 @@ test('a failed backup deletion is retried, or skipped if the policy changes to R
   const going = { ...DELETE, status, metadata: GOING };
   const backupJob: BackupJobState = { state: 'failed', message: 'denied', endedAt: NOW };
   const failed = planSnapshot(observed({ ...going, backupJob }), NOW);
-  expect(failed).toMatchObject({ finalizers: null, dismiss: false });
+  expect(failed).toMatchObject({ needsFinalizer: true, dismiss: false });
   expect(condition(failed, 'Ready')).toBe('False RemovalFailed: denied');
   expect(planSnapshot(observed({ ...going, backupJob }), LATER).dismiss).toBe(true);
   const kept = observed({ ...going, spec: { deletionPolicy: 'Retain' }, backupJob });
-  expect(planSnapshot(kept, NOW)).toMatchObject({ finalizers: ['other'], send: null });
+  expect(planSnapshot(kept, NOW)).toMatchObject({ needsFinalizer: false, send: null });
 });
 
 test('deleting a namespace keeps the backups and is not blocked', () => {
   const refusal = 'unable to create new content in namespace app because it is being terminated';
   const going = observed({ ...DELETE, status: complete(), metadata: GOING, refusal });
-  expect(planSnapshot(going, LATER).finalizers).toEqual(['other']);
+  expect(planSnapshot(going, LATER).needsFinalizer).toBe(false);
 });
 
 test('an incomplete Snapshot is deleted immediately', () => {
   const { status } = planSnapshot(observed(DELETE), NOW);
   const going = observed({ ...DELETE, status, metadata: GOING });
-  expect(planSnapshot(going, NOW)).toMatchObject({ finalizers: ['other'], send: null });
+  expect(planSnapshot(going, NOW)).toMatchObject({ needsFinalizer: false, send: null });
 });
 
 test('an invalid spec is reported in Accepted', () => {

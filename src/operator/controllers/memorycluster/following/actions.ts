@@ -4,7 +4,7 @@ import { METRICS_PORT } from '#api/names.ts';
 import { parseSlotRange } from '#base/slot.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { newCommands } from '#operator/controllers/memorycluster/commands.ts';
+import { newCommands } from '#control/shards/commands.ts';
 import {
   addressedMembers,
   companionSettings,
@@ -30,7 +30,7 @@ export function planFollow(view: ClusterView, now: string): FollowPlan {
     isNew: view.seeding !== null && !isUndecided,
     shards: view.shards,
     observed: { ...view.observed.following, problem: problemOf(view) },
-    commands: newCommands(view),
+    commands: newCommands(view.observed),
     isResharding: isResharding(view),
     splitCheck: view.observed.archiver?.status?.splitCheck ?? null,
     now,

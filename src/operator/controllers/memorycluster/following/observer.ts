@@ -4,7 +4,7 @@ import { companionName, METRICS_PORT } from '#api/names.ts';
 import { errorMessage } from '#kube/errors.ts';
 import { keyOf, splitKey, stringAt } from '#kube/object.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
-import { newCommands } from '#operator/controllers/memorycluster/commands.ts';
+import { newCommands } from '#control/shards/commands.ts';
 import { isCompanionDeployed } from '#operator/controllers/memorycluster/companions/inputs.ts';
 import {
   CompanionObserver,
@@ -53,7 +53,7 @@ export class FollowingObserver {
     }
     const isExpected = isCompanionDeployed(observed, 'replicator') && !cluster.value.spec.suspend;
     const isRedisSource = cluster.value.spec.follow?.redis !== undefined;
-    const step = cutoverStep(previous?.follow, newCommands({ observed }), isRedisSource);
+    const step = cutoverStep(previous?.follow, newCommands(observed), isRedisSource);
     // The status is read afterwards, so that it reports the fence.
     const cutover = step && (await this.#runCutoverStep(key, previous?.clusterId, step));
     const [{ status, problem }, states] = await Promise.all([

@@ -9,21 +9,19 @@ import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { identityConfigMap } from '#control/resources/secrets.ts';
 import { withLogRetention } from '#control/topology/archiving.ts';
-import { lacksSettings, settingsFor } from '#control/topology/settings.ts';
+import { bootstrapActions, settingsAction } from '#control/shards/actions.ts';
+import { appliedRevision } from '#control/status/facts.ts';
+import { settingsFor } from '#control/topology/settings.ts';
 import { clientHostOf } from './addresses.ts';
 
 export function formationActions(view: ClusterView): readonly Action[] {
   if (view.clusterId === '') return [];
-  return view.shards.flatMap(({ name, formation }): Action[] => {
-    if (formation.step === 'record') {
-      const record = formation.record as unknown as Json;
-      const isAdopted = view.context.spec.storage.adoptClusterId === view.clusterId;
-      const manifest = identityConfigMap(view.context, name, record, isAdopted);
-      return [{ type: 'create', manifest }];
-    }
-    if (formation.step !== 'bootstrap') return [];
-    const { members, record } = formation;
-    return members.map((member) => ({ type: 'bootstrap', member, record }));
+  return view.shards.flatMap((shard): readonly Action[] => {
+    const { name, formation } = shard;
+    if (formation.step !== 'record') return bootstrapActions(shard);
+    const record = formation.record as unknown as Json;
+    const isAdopted = view.context.spec.storage.adoptClusterId === view.clusterId;
+    return [{ type: 'create', manifest: identityConfigMap(view.context, name, record, isAdopted) }];
   });
 }
 
@@ -104,20 +102,8 @@ export function planSettings(view: ClusterView): SettingsPlan {
     shards,
     signer && { ...signer, audience: tokenAudience(namespace, clusterName), clusterName },
   );
-  // Members that do not vote yet serve no clients, so they do not count.
-  const data = view.settled.flatMap(({ present }) => present.filter(({ kind }) => kind === 'data'));
-  const before = observed.previous?.acl?.appliedRevision ?? 0;
-  const revisions = data.map(
-    // An unreachable member has at least the revision that was last reported as applied.
-    ({ name }) => observed.members.get(name)?.status?.settingsRevision ?? before,
-  );
-  // There may be no data member: a shard can recover with only a log member.
-  const applied = revisions.length === 0 ? before : Math.min(...revisions);
+  const applied = appliedRevision(view.settled, observed.previous);
   if (changed) return { actions: [{ type: 'store-settings', settings }], settings, applied };
-  const actions = shards.flatMap(({ record, primary }): Action[] =>
-    primary === undefined || record === undefined || !lacksSettings(primary.status, settings)
-      ? []
-      : [{ type: 'put-settings', member: primary.name, settings }],
-  );
+  const actions = shards.flatMap((shard) => settingsAction(shard, settings) ?? []);
   return { actions, settings, applied };
 }

@@ -4,7 +4,8 @@
  * condition that reports the loss contains the exact annotation to set. Pure.
  */
 import { truncatedList } from '#api/truncated-list.ts';
-import type { Action, CommandRun } from '#operator/controllers/memorycluster/actions.ts';
+import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import type { CommandRun } from '#control/shards/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import {
   type EndedCommand,
@@ -12,7 +13,7 @@ import {
   newCommands,
   RECOVER,
   refusalText,
-} from '#operator/controllers/memorycluster/commands.ts';
+} from '#control/shards/commands.ts';
 import {
   describeRemainder,
   planRecovery,
@@ -28,7 +29,7 @@ interface GivenRecovery {
 
 function givenRecoveries(view: ClusterView): readonly GivenRecovery[] {
   const isMeant = ({ name }: GivenCommand): boolean => name === RECOVER;
-  return newCommands(view)
+  return newCommands(view.observed)
     .filter(isMeant)
     .map(({ name, token, argument }) => ({
       command: { name, token },

@@ -1,8 +1,7 @@
 /**
- * Produces the actions, status messages and Events for slot migration and for the removal of empty shards.
+ * Produces the actions and status messages for slot migration and for the removal of empty shards.
  * `#control/topology/resharding.ts` decides which slots go to which shard. Pure.
  */
-import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { disruptionBudgetName, identityConfigMapName, primaryServiceName } from '#api/names.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import { ownedBy } from '#kube/apply.ts';
@@ -14,9 +13,7 @@ import type { ClusterView } from '#operator/controllers/memorycluster/cluster-vi
 import { SLOTS_WAIT } from '#operator/controllers/memorycluster/rollout/exclusion.ts';
 import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
 import { primaryHost } from '#control/resources/services.ts';
-import type { EventInput } from '#control/status/event.ts';
-
-type Progress = NonNullable<MemoryClusterStatus['pendingUpdates']>['resharding'];
+import { type ReshardingProgress, reshardingProgress } from '#control/status/shards.ts';
 
 export function migrationActions(
   view: ClusterView,
@@ -86,18 +83,13 @@ export function isResharding(view: ClusterView): boolean {
   );
 }
 
-/**
- * Returns the resharding progress, or undefined if there is none. Whole percentages avoid a status update for each
- * slot.
- */
-export function progressOf(view: ClusterView): Progress {
+/** Returns undefined if the cluster is not resharding. */
+export function progressOf(view: ClusterView): ReshardingProgress | undefined {
   if (!isResharding(view)) return undefined;
-  const before = view.observed.previous?.pendingUpdates?.resharding;
+  const { previous } = view.observed;
   const { slotsToGo } = view.resharding;
-  if (slotsToGo === null) return before ?? { progressPercentage: 0 };
-  const slots = Math.max(before?.slots ?? 0, slotsToGo);
-  const part = slots === 0 ? 0 : (slots - slotsToGo) / slots;
-  return { progressPercentage: Math.floor(part * 100), slots };
+  if (slotsToGo !== null) return reshardingProgress(slotsToGo, previous);
+  return previous?.pendingUpdates?.resharding ?? { progressPercentage: 0 };
 }
 
 /** Returns the removed shards whose members still exist. */
@@ -127,25 +119,4 @@ export function describeResharding(view: ClusterView): string {
     return 'measuring slot sizes';
   }
   return parts.length === 0 ? 'slots are migrating between shards' : parts.join('; ');
-}
-
-export function reshardingEvents(
-  before: MemoryClusterStatus | undefined,
-  { shards, pendingUpdates }: MemoryClusterStatus,
-): readonly EventInput[] {
-  const event = (reason: string, note: string): EventInput => {
-    return { type: 'Normal', reason, action: 'Reshard', note };
-  };
-  const names = new Set(shards.map(({ name }) => name));
-  const gone = (before?.shards ?? []).filter(({ name }) => !names.has(name));
-  const [was, is] = [before?.pendingUpdates?.resharding, pendingUpdates?.resharding];
-  return [
-    ...gone.map(({ name }) => event('ShardRemoved', `shard ${name} is empty and was removed`)),
-    ...(before !== undefined && was === undefined && is !== undefined
-      ? [event('Resharding', 'slot migration started; all slots remain available')]
-      : []),
-    ...(was !== undefined && is === undefined
-      ? [event('Resharded', `slots are distributed across ${shards.length} shards`)]
-      : []),
-  ];
 }

@@ -10,7 +10,7 @@ import type { KubeObject } from '#kube/object.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { hasFullDisk } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { newCommands } from '#operator/controllers/memorycluster/commands.ts';
+import { newCommands } from '#control/shards/commands.ts';
 import {
   desiredSet,
   growingClaims,
@@ -36,7 +36,7 @@ export function holdsChangesBack(view: ClusterView, now: string): boolean {
   if (context.spec.maintenanceWindow === '' || !hasServed(previous)) return false;
   if (previous?.pendingUpdates?.begun === true) return false;
   if (context.spec.paused) return true;
-  if (newCommands(view).some(({ name }) => name === 'apply-now')) return false;
+  if (newCommands(view.observed).some(({ name }) => name === 'apply-now')) return false;
   if (relievesMemory(view) || changesAccess(view)) return false;
   // Release the change only if it can start now. Otherwise it could start at any time after the window.
   const canBegin = areHealthy(view, strandedShards(view, now));

@@ -3,7 +3,7 @@
  * majority.
  */
 import { expect, test } from 'vitest';
-import { commandEvents } from '#operator/controllers/memorycluster/commands.ts';
+import { commandEvents } from '#control/shards/commands.ts';
 import { reasonOf } from '#operator/controllers/memorycluster/testing/observations.ts';
 import {
   LOG,

@@ -1,5 +1,5 @@
 /**
- * Plans the annotation commands (../commands.ts) that span many reconciles. `holdfast.dev/restart: "<members or shards,
+ * Plans the annotation commands that span many reconciles. `holdfast.dev/restart: "<members or shards,
  * none for all>@<token>"` restarts pods, and `holdfast.dev/rebuild: "<member>@<token>"` replaces a member's volume with
  * an empty one. Pure.
  *
@@ -14,8 +14,8 @@ import type { KubeObject } from '#kube/object.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { claimOf, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { newCommands, refusalText } from '#operator/controllers/memorycluster/commands.ts';
-import type { EndedCommand, GivenCommand } from '#operator/controllers/memorycluster/commands.ts';
+import { newCommands, refusalText, selectMembers } from '#control/shards/commands.ts';
+import type { EndedCommand, GivenCommand } from '#control/shards/commands.ts';
 import { canSpare } from '#operator/controllers/memorycluster/membership/removable.ts';
 import { wantedClaim } from '#operator/controllers/memorycluster/objects.ts';
 import type { Member } from '#control/topology/members.ts';
@@ -40,7 +40,9 @@ export function planOperations(view: ClusterView): OperationsPlan {
   if (view.context.spec.paused) {
     return { running: before, ended: [], restarts: new Set(), rebuild: undefined };
   }
-  const given = newCommands(view).filter(({ name }) => name === 'restart' || name === 'rebuild');
+  const given = newCommands(view.observed).filter(
+    ({ name }) => name === 'restart' || name === 'rebuild',
+  );
   const staying = new Map(stayingMembers(view).map((member) => [member.name, member]));
   const running: RequestedOperation[] = [];
   const ended: EndedCommand[] = [];
@@ -110,18 +112,11 @@ function acceptOperation(
   if (view.context.spec.suspend) return 'the cluster is suspended';
   if (!hasServed(view.observed.previous)) return 'the cluster is not formed yet';
   const all = stayingMembers(view);
-  const known = truncatedList(all.map((member) => member.name));
   if (name === 'rebuild' && !all.some((member) => member.name === argument)) {
-    return `rebuild requires the name of one member: ${known}`;
+    return `rebuild requires the name of one member: ${truncatedList(all.map((member) => member.name))}`;
   }
-  const requested = new Set(argument.split(',').map((word) => word.trim()));
-  const names = new Set(all.flatMap((member) => [member.name, member.shard]));
-  const [unknown] = argument === '' ? [] : requested.difference(names);
-  if (unknown !== undefined)
-    return `there is no member or shard "${unknown}"; the members are ${known}`;
-  const chosen = all.filter(
-    (one) => argument === '' || requested.has(one.name) || requested.has(one.shard),
-  );
+  const chosen = selectMembers(argument, all);
+  if (typeof chosen === 'string') return chosen;
   const risk = whyAtRisk(view, chosen);
   if (risk !== null) return risk;
   const members = chosen.map((one) => ({ name: one.name, uid: uidOf(view, name, one) ?? '' }));

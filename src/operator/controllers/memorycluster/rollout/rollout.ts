@@ -17,6 +17,7 @@ import {
 } from '#operator/controllers/memorycluster/objects.ts';
 import { planScheduling } from '#operator/controllers/memorycluster/scheduling/placeholder-plan.ts';
 import type { EventInput } from '#control/status/event.ts';
+import { switchoverAction } from '#control/shards/actions.ts';
 import type { Member } from '#control/topology/members.ts';
 import { nextRolloutStep } from '#control/topology/rollout.ts';
 import type { RolloutMember } from '#control/topology/rollout.ts';
@@ -186,11 +187,7 @@ function restart(view: ClusterView, member: Member, isRequested: boolean): Turn 
 
 function switchover(view: ClusterView, member: Member): readonly Action[] {
   const status = view.observed.members.get(member.name)?.status ?? null;
-  if (status === null) return [];
-  const { configIndex, term } = status;
-  return [
-    { type: 'switchover', member: member.name, configIndex, term, target: '', command: null },
-  ];
+  return status === null ? [] : [switchoverAction({ name: member.name, status })];
 }
 
 /** Updates the role labels that differ, so that the primary Service selects the primary's pod. */

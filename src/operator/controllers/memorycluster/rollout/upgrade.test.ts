@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { lastCommands } from '#operator/controllers/memorycluster/commands.ts';
+import { lastCommands } from '#control/shards/commands.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {

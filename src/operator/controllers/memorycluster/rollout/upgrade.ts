@@ -6,8 +6,8 @@
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { newCommands } from '#operator/controllers/memorycluster/commands.ts';
-import type { EndedCommand } from '#operator/controllers/memorycluster/commands.ts';
+import { newCommands } from '#control/shards/commands.ts';
+import type { EndedCommand } from '#control/shards/commands.ts';
 import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
 import { isReshaping } from '#control/topology/shard.ts';
 import { compareVersions } from '#control/topology/versions.ts';
@@ -39,7 +39,7 @@ export function planUpgrade(view: ClusterView, rollout: RolloutPlan, now: string
   if (running.length === 0) return stays;
   // Never downgrade: an older member may be unable to read data that a newer one has written.
   const isOlder = running.some((other) => compareVersions(version, other) < 0);
-  const command = newCommands(view).find(({ name }) => name === 'apply-now');
+  const command = newCommands(view.observed).find(({ name }) => name === 'apply-now');
   const follows = image !== '' && image !== intent.image && spec.image === '' && !isOlder;
   if (command !== undefined) {
     const letsThrough = spec.maintenanceWindow !== '' && hasChangesAhead(view);

@@ -12,8 +12,8 @@ import { truncatedList } from '#api/truncated-list.ts';
 import type { Action, RotationStep } from '#operator/controllers/memorycluster/actions.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { newCommands, refusalText } from '#operator/controllers/memorycluster/commands.ts';
-import type { EndedCommand, GivenCommand } from '#operator/controllers/memorycluster/commands.ts';
+import { newCommands, refusalText } from '#control/shards/commands.ts';
+import type { EndedCommand, GivenCommand } from '#control/shards/commands.ts';
 import type { CaName, ObservedCa } from '#operator/controllers/memorycluster/observed.ts';
 import type { EventInput } from '#control/status/event.ts';
 import { isPublished, membersBehind } from './loaded-certificates.ts';
@@ -46,7 +46,7 @@ export function planRotation(view: ClusterView, now: string): RotationPlan {
   const inUse: readonly CaName[] = signer.usesOwnCa ? ['peer', 'client'] : ['peer'];
   const command = view.context.spec.paused
     ? undefined
-    : newCommands(view).find(({ name }) => name === 'rotate-ca');
+    : newCommands(view.observed).find(({ name }) => name === 'rotate-ca');
   const refusal = command === undefined ? null : whyRefused(view, command, inUse);
   const actions: Action[] = [];
   const rotations: Rotation[] = [];

@@ -2,16 +2,21 @@
  * Computes the status conditions of a MemoryCluster, each independently. Messages contain no values that change
  * constantly, such as durations. Pure.
  */
-import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
+import { HEARTBEAT_PORT, PEER_PORT } from '#api/names.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import type { ArchiveHealth } from '#control/topology/archive-status.ts';
 import { needsIntervention } from '#control/topology/following/condition.ts';
 import type { FollowPlan } from '#control/topology/following/plan.ts';
 import { describeForeign } from '#control/topology/formation.ts';
-import type { ShardView } from '#control/topology/shard.ts';
+import {
+  aclSynced,
+  membersReachable,
+  readyCondition,
+  slotsAssigned,
+} from '#control/status/conditions.ts';
+import type { ClusterFacts, ClusterIntent } from '#control/status/facts.ts';
 import { isReshaping } from '#control/topology/shard.ts';
-import { slotRangeText } from '#control/topology/slots.ts';
 import { evaluateSpread } from '#control/topology/zones.ts';
 import type { SpreadResult } from '#control/topology/zones.ts';
 
@@ -27,7 +32,7 @@ import {
   protectionIncomplete,
 } from '#operator/controllers/memorycluster/storage/deletion.ts';
 import { SLOTS_WAIT } from '#operator/controllers/memorycluster/rollout/exclusion.ts';
-import { replacing } from '#operator/controllers/memorycluster/membership/membership.ts';
+import { replacing } from '#control/status/membership.ts';
 import type { SettingsPlan } from '#operator/controllers/memorycluster/membership/member-requests.ts';
 import {
   describeResharding,
@@ -47,16 +52,16 @@ import type { UpgradePlan } from '#operator/controllers/memorycluster/rollout/up
 import { externalReady } from '#operator/controllers/memorycluster/external/status.ts';
 import type { RotationPlan } from '#operator/controllers/memorycluster/security/ca-rotation.ts';
 import { parameterGroupSynced } from '#operator/controllers/memorycluster/groups/status.ts';
+import { describeLoss } from '#operator/controllers/memorycluster/membership/recovery.ts';
 import { tlsReady } from './certificates.ts';
 import { nodesDown } from './outages.ts';
-import { hasMajority, isBootstrapped, quorum } from './quorum.ts';
+import { hasMajority, quorum } from '#control/status/quorum.ts';
 import { tokenLoginReady } from './token-login.ts';
-
-export type ClusterIntent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
 
 /** The inputs from which the conditions are computed. */
 export interface Findings {
   readonly view: ClusterView;
+  readonly facts: ClusterFacts;
   readonly settings: SettingsPlan;
   readonly operations: OperationsPlan;
   readonly rollout: RolloutPlan;
@@ -66,6 +71,28 @@ export interface Findings {
   readonly rotation: RotationPlan;
   readonly archive: ArchiveHealth | null;
   readonly following: FollowPlan;
+}
+
+export function factsOf(view: ClusterView, { settings, applied }: SettingsPlan): ClusterFacts {
+  const { observed, restoration, shards, settled, unowned } = view;
+  const { previous, acl, members } = observed;
+  return {
+    spec: view.context.spec,
+    previous,
+    hasServed: hasServed(previous),
+    restoring:
+      restoration && (restoration.preparation ?? 'the backup is being restored to the members'),
+    shards,
+    settled,
+    unowned,
+    acl,
+    settings,
+    appliedRevision: applied,
+    isHealthy: (name) => isHealthy(members.get(name)),
+    isProbedReady: (name) => members.get(name)?.pod?.ready === true,
+    describeLoss: (lost) => describeLoss(view, lost),
+    peerPorts: `ports ${PEER_PORT} and ${HEARTBEAT_PORT}`,
+  };
 }
 
 /** Returns the conditions for a spec that cannot be parsed. */
@@ -79,8 +106,8 @@ export function unreadable(observed: Observed): readonly ClusterIntent[] {
 
 /** @param now RFC 3339 */
 export function evaluateConditions(findings: Findings, now: string): readonly ClusterIntent[] {
-  const { view } = findings;
-  const quorumHealthy = quorum(view, now);
+  const { view, facts } = findings;
+  const quorumHealthy = quorum(facts, now);
   const evaluated: readonly (ClusterIntent | null)[] = [
     accepted(findings),
     ready(findings),
@@ -88,12 +115,12 @@ export function evaluateConditions(findings: Findings, now: string): readonly Cl
     slots(findings),
     zones(findings),
     storage(findings),
-    acl(findings),
+    aclSynced(facts),
     tokenLoginReady(view, findings.settings),
     parameterGroupSynced(view, findings.settings),
     { type: 'TLSReady', ...tlsReady(view, findings.rotation, now) },
     externalReady(view),
-    reachable(findings),
+    membersReachable(facts),
     { type: 'BackupHealthy', ...backupHealth(view, now) },
     findings.archive?.condition ?? null,
     findings.following.condition,
@@ -128,72 +155,13 @@ function accepted({ view, rollout }: Findings): ClusterIntent {
   return { type: 'Accepted', status: 'False', reason: first.reason, message };
 }
 
-/** Returns the names of the shards that fail `test`. */
-function shardsWithout(view: ClusterView, test: (shard: ShardView) => boolean): string[] {
-  return view.settled.filter((shard) => !test(shard)).map((shard) => shard.name);
+export function ready({ view, facts }: Findings): ClusterIntent {
+  if (!view.intent.waits) return readyCondition(facts);
+  const message = 'the cluster will not be created until the spec is accepted';
+  return { type: 'Ready', status: 'False', reason: 'NotAccepted', message };
 }
 
-/** Returns true if the cluster has served before, so a missing shard is an outage and not a creation in progress. */
-function wasReady(view: ClusterView): boolean {
-  return hasServed(view.observed.previous);
-}
-
-export function ready({ view, settings }: Findings): ClusterIntent {
-  const { spec } = view.context;
-  const type = 'Ready';
-  if (view.intent.waits) {
-    const message = 'the cluster will not be created until the spec is accepted';
-    return { type, status: 'False', reason: 'NotAccepted', message };
-  }
-  if (spec.suspend) {
-    return { type, status: 'False', reason: 'Suspended', message: 'the cluster is suspended' };
-  }
-  const missing = shardsWithout(view, (shard) => shard.serves);
-  const unassigned = unowned(view);
-  if (missing.length === 0 && unassigned !== null) {
-    return { type, status: 'False', reason: 'ShardUnavailable', message: unassigned };
-  }
-  if (missing.length === 0) {
-    if (settings.settings.users.some(({ on }) => on)) {
-      return { type, status: 'True', reason: 'AllSlotsServed', message: 'all slots are served' };
-    }
-    const why = view.observed.acl.state === 'missing' ? 'does not exist' : 'has no enabled user';
-    const message = `no user can connect: ACL ${spec.aclName} ${why}`;
-    return { type, status: 'False', reason: 'NobodyAdmitted', message };
-  }
-  if (!wasReady(view)) {
-    const message = view.restoration?.preparation ?? 'the backup is being restored to the members';
-    return view.restoration === null
-      ? { type, status: 'False', reason: 'Creating', message: 'the cluster is being formed' }
-      : { type, status: 'False', reason: 'Restoring', message };
-  }
-  if (isResuming(view)) {
-    return { type, status: 'False', reason: 'Resuming', message: 'the members are starting' };
-  }
-  const unknown = [...view.observed.members.values()].every(({ status }) => status === null);
-  if (unknown) {
-    const message = 'the operator cannot reach any member; clients may still be served';
-    return { type, status: 'Unknown', reason: 'MembersUnknown', message };
-  }
-  const message = `no primary serves the slots of shard ${truncatedList(missing)}`;
-  return { type, status: 'False', reason: 'ShardUnavailable', message };
-}
-
-/** Returns true after a suspension, unless all members of a shard have started and still have no majority. */
-function isResuming({ observed, settled }: ClusterView): boolean {
-  const before = observed.previous?.conditions.find(({ type }) => type === 'Ready')?.reason;
-  if (before !== 'Suspended' && before !== 'Resuming') return false;
-  return settled.every(
-    (shard) => hasMajority(shard) || shard.present.some(({ status }) => status === null),
-  );
-}
-
-function unowned(view: ClusterView): string | null {
-  if (view.unowned.length === 0) return null;
-  return `slots ${truncatedList(view.unowned.map(slotRangeText))} are not assigned to any shard`;
-}
-
-function slots({ view }: Findings): ClusterIntent {
+function slots({ view, facts }: Findings): ClusterIntent {
   const type = 'SlotsAssigned';
   const foreign = foreignClaims(view);
   if (foreign.length > 0) {
@@ -205,18 +173,7 @@ function slots({ view }: Findings): ClusterIntent {
     );
     return { type, status: 'False', reason: 'ForeignVolume', message };
   }
-  for (const { formation } of view.shards) {
-    if (formation.step !== 'blocked' || formation.reason === 'DataLost') continue;
-    return { type, status: 'False', reason: formation.reason, message: formation.message };
-  }
-  const forming = shardsWithout(view, isBootstrapped);
-  if (forming.length > 0) {
-    const message = `shard ${truncatedList(forming)} is being formed`;
-    return { type, status: 'False', reason: 'Bootstrapping', message };
-  }
-  const message = unowned(view);
-  if (message !== null) return { type, status: 'False', reason: 'Unassigned', message };
-  return { type, status: 'True', reason: 'AllAssigned', message: 'all slots are assigned' };
+  return slotsAssigned(facts);
 }
 
 export function spreadOf(view: ClusterView): SpreadResult {
@@ -264,51 +221,6 @@ function storage({ view }: Findings): ClusterIntent {
   return { type, status: 'False', reason: 'TooSmall', message };
 }
 
-function acl({ view, settings }: Findings): ClusterIntent {
-  const type = 'ACLSynced';
-  const state = view.observed.acl;
-  if (state.state === 'missing') {
-    const message = `ACL ${state.name} not found; the last applied users remain in effect`;
-    return { type, status: 'False', reason: 'ACLNotFound', message };
-  }
-  if (state.state === 'found') {
-    const broken = state.users.filter(({ setting }) => setting === null).map(({ name }) => name);
-    if (broken.length > 0) {
-      const message = `users that are not ready: ${truncatedList(broken)}`;
-      return { type, status: 'False', reason: 'ACLNotReady', message };
-    }
-  }
-  if (settings.applied < settings.settings.revision) {
-    return { type, status: 'False', reason: 'Applying', message: 'users are being applied' };
-  }
-  for (const { name, status } of view.observed.members.values()) {
-    const refused = status?.refusedUsers ?? [];
-    if (refused.length > 0) {
-      const message = `${name} rejected ${truncatedList(
-        refused.map((user) => user.message),
-        '; ',
-      )}`;
-      return { type, status: 'False', reason: 'UserRefused', message };
-    }
-  }
-  return { type, status: 'True', reason: 'Synced', message: 'all members have applied the users' };
-}
-
-function reachable({ view }: Findings): ClusterIntent {
-  const type = 'MembersReachable';
-  if (view.context.spec.suspend) {
-    return { type, status: 'False', reason: 'Suspended', message: 'the cluster is suspended' };
-  }
-  const unreachable = view.settled
-    .flatMap((shard) => shard.present.map(({ name }) => name))
-    .filter((name) => (view.observed.members.get(name)?.status ?? null) === null);
-  if (unreachable.length === 0) {
-    return { type, status: 'True', reason: 'AllReachable', message: 'all members are reachable' };
-  }
-  const message = `no response from ${truncatedList(unreachable)}`;
-  return { type, status: 'False', reason: 'Unreachable', message };
-}
-
 function paused({ view }: Findings): ClusterIntent {
   return view.context.spec.paused
     ? {
@@ -325,7 +237,7 @@ function reconciling(findings: Findings): ClusterIntent | null {
   const type = 'Reconciling';
   const { paused, suspend } = view.context.spec;
   if (paused || suspend || view.intent.waits) return null;
-  if (!wasReady(view) && !view.settled.every((shard) => shard.serves)) {
+  if (!findings.facts.hasServed && !view.settled.every((shard) => shard.serves)) {
     return { type, status: 'True', reason: 'Creating', message: 'the cluster is being formed' };
   }
   const operation = operations.running.at(0);

@@ -5,18 +5,14 @@
 import { mergeConditions } from '#api/conditions/conditions.ts';
 import type { CLUSTER_CONDITIONS } from '#api/conditions/conditions.ts';
 import { inactiveFields } from '#api/inactive.ts';
-import type { MemberStatus, MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
+import type { MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
 import { clientHost, connectionSecretName } from '#api/names.ts';
 import { inactiveParameters } from '#protocol/config/parameters.ts';
 import { isWaiting } from '#operator/controllers/memorycluster/archive/waits.ts';
 import { hasServed, reportRestore } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import {
-  endedCommands,
-  lastCommands,
-  refusalText,
-} from '#operator/controllers/memorycluster/commands.ts';
+import { endedCommands, lastCommands, resultText } from '#control/shards/commands.ts';
 import { externalEndpoint } from '#operator/controllers/memorycluster/external/status.ts';
 import { reportParameterGroup } from '#operator/controllers/memorycluster/groups/status.ts';
 import { endedRecoveries } from '#operator/controllers/memorycluster/membership/recovery.ts';
@@ -27,13 +23,13 @@ import { pendingUpdates } from '#operator/controllers/memorycluster/rollout/pend
 import { replicaSelector, selectorText, withoutEmpty } from '#control/resources/manifest.ts';
 import { reachableFrom } from '#control/resources/policies.ts';
 import { primaryHost } from '#control/resources/services.ts';
-import { type Member, shardName } from '#control/topology/members.ts';
+import { shardName } from '#control/topology/members.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import { isReshaping } from '#control/topology/shard.ts';
+import { shardStatus } from '#control/status/shards.ts';
 import { reportCertificates } from './certificates.ts';
 import { evaluateConditions, ready, unreadable } from './conditions.ts';
 import type { Findings } from './conditions.ts';
-import { isBootstrapped } from './quorum.ts';
 
 /** @param now RFC 3339 */
 export function reportUnreadable(observed: Observed, now: string): MemoryClusterStatus {
@@ -61,7 +57,7 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
   const { previous } = observed;
   const generation = observed.object.metadata.generation ?? 0;
   const outdated = new Set([...rollout.outdated, ...rollout.returning]);
-  const shards = view.shards.map((shard) => reportShard(view, shard, outdated));
+  const shards = view.shards.map((shard) => reportShard(findings, shard, outdated));
   const first = view.shards.find(({ leaving }) => !leaving);
   const failover = lastFailover(view, shards, now);
   const primary = primaryHost(context);
@@ -124,10 +120,10 @@ function commandsRun(
   const ended = [
     ...operations.ended,
     ...rotation.ended,
-    ...endedCommands(view),
+    ...endedCommands(view.observed, view.shards),
     ...following.ended.map(({ refusal, ...command }) => ({
       ...command,
-      result: refusal === '' ? 'Done' : refusalText(refusal),
+      result: resultText(refusal),
     })),
     ...endedRecoveries(view),
     ...(upgrade.command === null ? [] : [upgrade.command]),
@@ -189,79 +185,22 @@ function phaseOf(findings: Findings): NonNullable<MemoryClusterStatus['phase']> 
   return isChanging ? 'updating' : 'available';
 }
 
+/** Adds the members' zones, external addresses and rollout state. */
 function reportShard(
-  view: ClusterView,
+  { view, facts }: Findings,
   shard: ShardView,
   outdated: ReadonlySet<string>,
 ): ShardStatus {
-  const { observed } = view;
-  const before = observed.previous?.shards.find(({ name }) => name === shard.name);
-  const bootstrapped = isBootstrapped(shard);
-  const healthy = shard.present.every(({ name }) => isHealthy(observed.members.get(name)));
-  const state = shard.leaving
-    ? 'deleting'
-    : !bootstrapped
-      ? 'creating'
-      : !shard.serves
-        ? 'unavailable'
-        : healthy
-          ? 'available'
-          : 'degraded';
-  const term = shard.primary?.status.term ?? before?.term;
-  const primary = shard.primary?.name ?? before?.primary;
-  const slots = shard.primary?.status.slots ?? before?.slots ?? [];
-  return {
-    name: shard.name,
-    slots,
-    state,
-    bootstrapped,
-    // While there is no primary, keep the last known one, so that the next one is detected as a failover.
-    ...(primary === undefined ? {} : { primary }),
-    ...(term === undefined ? {} : { term }),
-    members: shard.members.map((member) => {
-      const reported = reportMember(view, shard, member, before);
-      if (member.leaving === true) return { ...reported, state: 'deleting' };
-      return outdated.has(member.name) ? { ...reported, state: 'updating' } : reported;
-    }),
-  };
-}
-
-function reportMember(
-  view: ClusterView,
-  shard: ShardView,
-  member: Member,
-  shardBefore: ShardStatus | undefined,
-): MemberStatus {
-  const { name, kind } = member;
-  const observedMember = view.observed.members.get(name);
-  const before = shardBefore?.members.find((other) => other.name === name);
-  const status = observedMember?.status ?? null;
-  const memberId = status?.memberId ?? before?.memberId;
-  const zone = observedMember?.pod?.zone || before?.zone;
-  return {
-    name,
-    kind,
-    ...(memberId === undefined ? {} : { memberId }),
-    ...(status === null ? {} : { role: status.role }),
-    ...(zone === undefined ? {} : { zone }),
-    ...externalEndpoint(view.external?.members.get(name)?.hint.address),
-    voter: memberId !== undefined && shard.voters.includes(memberId),
-    state: memberState(view, member, before),
-  };
-}
-
-function memberState(
-  view: ClusterView,
-  member: Member,
-  before: MemberStatus | undefined,
-): MemberStatus['state'] {
-  const observedMember = view.observed.members.get(member.name);
-  if (isHealthy(observedMember)) return 'available';
-  // The member is still running. Its shard is degraded, and `StorageFits` reports why.
-  if (hasFullDisk(observedMember) && before?.voter === true) return 'available';
-  const answers = (observedMember?.status ?? null) !== null;
-  if (answers || before === undefined || before.state === 'creating') return 'creating';
-  return 'unreachable';
+  const before = facts.previous?.shards.find(({ name }) => name === shard.name)?.members;
+  return shardStatus(facts, shard, ({ name, state }) => {
+    const zone =
+      view.observed.members.get(name)?.pod?.zone || before?.find((one) => one.name === name)?.zone;
+    return {
+      ...(zone === undefined ? {} : { zone }),
+      ...externalEndpoint(view.external?.members.get(name)?.hint.address),
+      state: state !== 'deleting' && outdated.has(name) ? 'updating' : state,
+    };
+  });
 }
 
 /**

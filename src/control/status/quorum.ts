@@ -2,15 +2,10 @@
  * Computes the condition `QuorumHealthy`. A voter counts only if it is connected to its shard: a response to the
  * operator does not show that the members can reach each other. Pure.
  */
-import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
-import { HEARTBEAT_PORT, PEER_PORT } from '#api/names.ts';
 import { truncatedList } from '#api/truncated-list.ts';
-import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { describeLoss } from '#operator/controllers/memorycluster/membership/recovery.ts';
 import { leaderAmong } from '#control/topology/membership.ts';
 import type { ShardView } from '#control/topology/shard.ts';
-
-type Intent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
+import type { ClusterFacts, ClusterIntent } from './facts.ts';
 
 const type = 'QuorumHealthy';
 /** Voters that have no leader for longer than this are reported as disconnected. An election takes about a second. */
@@ -63,32 +58,32 @@ function hasLeader(shard: ShardView): boolean {
 }
 
 /** Returns true if no member responds to the operator although the kubelets report a majority as ready. */
-function isHidden({ observed }: ClusterView, shard: ShardView): boolean {
-  const ready = shard.present.filter(({ name }) => observed.members.get(name)?.pod?.ready === true);
+function isHidden({ isProbedReady }: ClusterFacts, shard: ShardView): boolean {
+  const ready = shard.present.filter(({ name }) => isProbedReady?.(name) === true);
   return shard.present.every(({ status }) => status === null) && isMajority(shard, ready.length);
 }
 
 /** @param now RFC 3339 */
-export function quorum(view: ClusterView, now: string): Intent {
-  const { settled } = view;
-  if (view.context.spec.suspend) {
+export function quorum(facts: ClusterFacts, now: string): ClusterIntent {
+  const { settled } = facts;
+  if (facts.spec.suspend) {
     return { type, status: 'False', reason: 'Suspended', message: 'the cluster is suspended' };
   }
-  const emptied = view.shards.flatMap((shard) => dataLoss(shard) ?? []);
+  const emptied = facts.shards.flatMap((shard) => dataLoss(shard) ?? []);
   if (emptied.length > 0) {
     return { type, status: 'False', reason: 'DataLost', message: truncatedList(emptied, '; ') };
   }
   if (!settled.every(isBootstrapped)) {
     return { type, status: 'Unknown', reason: 'Creating', message: 'the cluster is being formed' };
   }
-  const hidden = settled.filter((shard) => isHidden(view, shard));
+  const hidden = settled.filter((shard) => isHidden(facts, shard));
   const visible = settled.filter((shard) => !hidden.includes(shard));
   const lost = visible.filter((shard) => !hasMajority(shard));
   if (lost.length > 0) {
-    return { type, status: 'False', reason: 'MajorityLost', message: describeLoss(view, lost) };
+    return { type, status: 'False', reason: 'MajorityLost', message: facts.describeLoss(lost) };
   }
   const leaderless = visible.filter((shard) => !hasLeader(shard));
-  if (leaderless.length > 0) return withoutLeader(view, leaderless, now);
+  if (leaderless.length > 0) return withoutLeader(facts, leaderless, now);
   if (hidden.length > 0) {
     const message = `the operator cannot reach any member of shard ${namesOf(hidden)}, although their pods are ready`;
     return { type, status: 'Unknown', reason: 'MembersUnknown', message };
@@ -106,8 +101,12 @@ export function quorum(view: ClusterView, now: string): Intent {
     : { type, status: 'True', reason: 'AllVotersHealthy', message: 'all voters are reachable' };
 }
 
-function withoutLeader(view: ClusterView, shards: readonly ShardView[], now: string): Intent {
-  const before = view.observed.previous?.conditions.find((one) => one.type === type);
+function withoutLeader(
+  facts: ClusterFacts,
+  shards: readonly ShardView[],
+  now: string,
+): ClusterIntent {
+  const before = facts.previous?.conditions.find((one) => one.type === type);
   // The condition is also `Unknown` while shards are formed, so its transition time can be older than the election.
   const times = [before?.lastTransitionTime, ...shards.map(({ record }) => record?.createdAt)];
   const sinceMs = Math.max(...times.map((time) => Date.parse(time ?? now)));
@@ -118,7 +117,7 @@ function withoutLeader(view: ClusterView, shards: readonly ShardView[], now: str
   }
   const message =
     `the voters of shard ${namesOf(shards)} respond to the operator but elect no leader: ` +
-    `check that they can reach each other on ports ${PEER_PORT} and ${HEARTBEAT_PORT}`;
+    `check that they can reach each other on ${facts.peerPorts}`;
   return { type, status: 'False', reason: 'VotersDisconnected', message };
 }
 

@@ -6,13 +6,14 @@
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { COMMANDS } from '#api/names.ts';
 import { contentHash } from '#control/resources/content-hash.ts';
+import { truncatedList } from '#api/truncated-list.ts';
+import type { KubeObject } from '#kube/object.ts';
+import type { Member } from '#control/topology/members.ts';
+import type { ShardView } from '#control/topology/shard.ts';
+import { type CommandRun, type Switchover, switchoverAction } from './actions.ts';
 import type { EventInput } from '#control/status/event.ts';
-import type { Action, CommandRun } from './actions.ts';
-import type { ClusterView } from './cluster-view.ts';
-import type { Observed } from './observed.ts';
 
 const PREFIX = 'holdfast.dev/';
-/** See membership/recovery.ts. */
 export const RECOVER = 'unsafe-recover';
 /** The commands that are implemented. */
 export const IMPLEMENTED_COMMANDS = [
@@ -42,18 +43,20 @@ export interface EndedCommand extends CommandRun {
   readonly result: string;
 }
 
-interface CommandSource {
-  readonly observed: Pick<Observed, 'object' | 'previous'>;
+export interface CommandSource {
+  readonly object: Pick<KubeObject, 'metadata'>;
+  /** The object's current status. */
+  readonly previous: MemoryClusterStatus | undefined;
 }
 
 /** The commands that have not ended yet. */
-export function newCommands(view: CommandSource): readonly GivenCommand[] {
-  return annotated(view).filter(({ isWellFormed }) => isWellFormed);
+export function newCommands(source: CommandSource): readonly GivenCommand[] {
+  return annotated(source).filter(({ isWellFormed }) => isWellFormed);
 }
 
-function annotated({ observed }: CommandSource) {
-  const { annotations = {} } = observed.object.metadata;
-  const done = observed.previous?.commands ?? [];
+function annotated({ object, previous }: CommandSource) {
+  const { annotations = {} } = object.metadata;
+  const done = previous?.commands ?? [];
   return IMPLEMENTED_COMMANDS.flatMap((name) => {
     const value = annotations[`${PREFIX}${name}`] ?? '';
     const at = value.lastIndexOf('@');
@@ -76,6 +79,11 @@ function shortenToken(token: string): string {
 /** Formats a refusal as a result for `status.commands`. */
 export function refusalText(why: string): string {
   return `Refused: ${why}`.slice(0, LONGEST_RESULT);
+}
+
+/** Returns the result for `status.commands`, where `refusal` is '' after a success. */
+export function resultText(refusal: string): string {
+  return refusal === '' ? 'Done' : refusalText(refusal);
 }
 
 /**
@@ -115,17 +123,23 @@ export function commandEvents(before: CommandsRun, runs: CommandsRun): readonly 
     });
 }
 
-export function commandActions(view: ClusterView): readonly Action[] {
-  return failovers(view).filter((step) => 'type' in step);
+export function failoverActions(
+  source: CommandSource,
+  shards: readonly ShardView[],
+): readonly Switchover[] {
+  return failovers(source, shards).filter((step) => 'type' in step);
 }
 
 /** Returns malformed commands, and failovers that are refused or need no action. */
-export function endedCommands(view: ClusterView): readonly EndedCommand[] {
+export function endedCommands(
+  source: CommandSource,
+  shards: readonly ShardView[],
+): readonly EndedCommand[] {
   const result = refusalText('the value must be <argument>@<token>');
-  const malformed = annotated(view).filter(({ isWellFormed }) => !isWellFormed);
+  const malformed = annotated(source).filter(({ isWellFormed }) => !isWellFormed);
   return [
     ...malformed.map(({ name, token }) => ({ name, token, result })),
-    ...failovers(view).filter((step) => 'result' in step),
+    ...failovers(source, shards).filter((step) => 'result' in step),
   ];
 }
 
@@ -133,27 +147,41 @@ export function endedCommands(view: ClusterView): readonly EndedCommand[] {
  * Plans `failover` commands: a switchover in the named shard or, if the argument names a member, to that member. A
  * command that is impossible now is refused, because it would otherwise run unexpectedly once it becomes possible.
  */
-function failovers(view: ClusterView): readonly (Action | EndedCommand)[] {
-  return newCommands(view).flatMap(({ name, argument, token }): (Action | EndedCommand)[] => {
+function failovers(
+  source: CommandSource,
+  shards: readonly ShardView[],
+): readonly (Switchover | EndedCommand)[] {
+  return newCommands(source).flatMap(({ name, argument, token }): (Switchover | EndedCommand)[] => {
     if (name !== 'failover') return [];
     const command = { name, token };
     const refused = (why: string): EndedCommand[] => [{ ...command, result: refusalText(why) }];
-    const named = view.members.filter(
-      (member) => member.kind === 'data' && [member.name, member.shard].includes(argument),
-    );
-    const shard = view.shards.find((one) => one.name === named.at(0)?.shard);
+    const named = shards
+      .flatMap(({ members, departed }) => members.filter((one) => !departed.includes(one.name)))
+      .filter((member) => member.kind === 'data' && [member.name, member.shard].includes(argument));
+    const shard = shards.find((one) => one.name === named.at(0)?.shard);
     if (shard === undefined) return refused(`there is no shard or data member "${argument}"`);
     const { primary } = shard;
     if (primary === undefined) return [];
     if (argument === primary.name) return [{ ...command, result: 'Done' }];
     const candidates = named.filter((member) => member.name !== primary.name);
     if (candidates.length === 0) return refused(`shard ${shard.name} has no replica`);
-    const ids = candidates.flatMap(
-      (candidate) => view.observed.members.get(candidate.name)?.status?.memberId ?? [],
-    );
+    const ids = candidates.flatMap(({ status }) => status?.memberId ?? []);
     if (ids.length === 0) return refused(`no response from ${candidates[0].name}`);
-    const target = argument === shard.name ? '' : ids[0];
-    const { configIndex, term } = primary.status;
-    return [{ type: 'switchover', member: primary.name, configIndex, term, target, command }];
+    return [switchoverAction(primary, argument === shard.name ? '' : ids[0], command)];
   });
+}
+
+/** Returns the members that a list of members and shards selects, or a refusal. An empty list selects all. */
+export function selectMembers(
+  argument: string,
+  all: readonly Member[],
+): readonly Member[] | string {
+  if (argument === '') return all;
+  const requested = new Set(argument.split(',').map((word) => word.trim()));
+  const [unknown] = requested.difference(new Set(all.flatMap(({ name, shard }) => [name, shard])));
+  if (unknown === undefined) {
+    return all.filter(({ name, shard }) => requested.has(name) || requested.has(shard));
+  }
+  const known = truncatedList(all.map(({ name }) => name));
+  return `there is no member or shard "${unknown}"; the members are ${known}`;
 }

@@ -1,0 +1,153 @@
+/** Tests `holdfast local` with several clusters and Snapshots in its manifests. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, globSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Redis } from 'ioredis';
+import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { API_VERSION } from '#api/kinds.ts';
+import { choosePorts } from '#local/ports.ts';
+
+const PATIENTLY = { timeout: 90_000 };
+const SMALL = { tlsEnabled: false, numReplicasPerShard: 0 };
+
+let folder: string;
+let basePort: number;
+
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'holdfast-run-local-'));
+  [{ client: basePort }] = await choosePorts(
+    Array.from({ length: 8 }, () => 'data' as const),
+    0,
+  );
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+});
+
+const object = (kind: string, name: string, spec: object) => ({
+  apiVersion: API_VERSION,
+  kind,
+  metadata: { name, namespace: 'team' },
+  spec,
+});
+const cluster = (name: string, spec: object = {}) =>
+  object('MemoryCluster', name, { ...SMALL, ...spec });
+
+function save(...items: object[]): void {
+  writeFileSync(join(folder, 'next'), JSON.stringify({ kind: 'List', items }));
+  renameSync(join(folder, 'next'), join(folder, 'all.json'));
+}
+
+function local(...flags: string[]) {
+  const args = ['local', 'all.json', '--base-port', String(basePort), ...flags];
+  const child = spawn(process.execPath, [join(import.meta.dirname, 'main.ts'), ...args], {
+    cwd: folder,
+  });
+  const run = {
+    stdout: '',
+    stderr: '',
+    ended: once(child, 'close').then(([code]) => code as number),
+  };
+  child.stdout.on('data', (text) => void (run.stdout += String(text)));
+  child.stderr.on('data', (text) => void (run.stderr += String(text)));
+  const stop = () => (child.kill('SIGINT'), run.ended);
+  onTestFinished(async () => void (await stop()));
+  return Object.assign(run, {
+    stop,
+    async until(text: string): Promise<void> {
+      await expect.poll(() => run.stdout + run.stderr, PATIENTLY).toContain(text);
+    },
+  });
+}
+
+function portOf(output: string, name: string): number {
+  return Number(new RegExp(`${name}-0001-001 +primary +127.0.0.1:(\\d+)`).exec(output)?.[1]);
+}
+
+async function call(port: number, command: string, ...args: string[]): Promise<unknown> {
+  const client = new Redis({ port, retryStrategy: () => null });
+  return await client.call(command, ...args).finally(() => client.disconnect());
+}
+
+test('saved manifests restart a cluster, back it up, copy the backup and restore it as another cluster', async () => {
+  save(cluster('shop'));
+  const run = local();
+  await run.until('Running until Ctrl-C');
+  await call(basePort, 'SET', 'greeting', 'hello');
+
+  const snapshots = [
+    object('Snapshot', 'monday', { clusterName: 'shop', verify: true, rdb: true }),
+    object('Snapshot', 'copy', { copyOf: 'monday', backups: { volumeClaim: { name: 'other' } } }),
+  ];
+  save(
+    cluster('shop', { engine: 'valkey' }),
+    cluster('blog', { snapshotName: 'copy' }),
+    ...snapshots,
+  );
+  await run.until('shop: restarting all members to apply changes to: engine');
+  await run.until('blog: ready after');
+  expect(await call(basePort, 'INFO', 'server')).toContain('valkey');
+  expect(portOf(run.stdout, 'blog')).toBeGreaterThan(basePort);
+  expect(await call(portOf(run.stdout, 'blog'), 'GET', 'greeting')).toBe('hello');
+  expect(await run.stop()).toBe(0);
+
+  const again = local('--once');
+  expect(await again.ended).toBe(0);
+  expect(again.stdout).toMatch(
+    /shop: snapshot copy: shop\/\S+\/copy\.json .* 1 keys .* namespace team/,
+  );
+  expect(again.stdout).toContain('Verified: all parts of the backup are intact');
+  expect(portOf(again.stdout, 'blog')).toBe(portOf(run.stdout, 'blog'));
+  expect(globSync('.data/volume.backups/shop/*/monday.rdb', { cwd: folder })).toHaveLength(1);
+  expect(existsSync(join(folder, '.data', 'local.objects'))).toBe(false);
+}, 240_000);
+
+test('a Snapshot of a past time keeps its backup at the next start', async () => {
+  const archived = cluster('shop', {
+    pointInTimeRecovery: { retentionDays: 1, intervalSeconds: 1 },
+  });
+  save(
+    archived,
+    object('Snapshot', 'past', {
+      clusterName: 'shop',
+      time: 'latest',
+      backups: { volumeClaim: { name: 'other' } },
+      verify: true,
+    }),
+  );
+  const first = local();
+  await first.until('Running until Ctrl-C');
+  await call(basePort, 'SET', 'greeting', 'hello');
+  await first.stop();
+  const [made] = /shop: snapshot past: shop.* 0 keys .*/.exec(first.stdout) ?? [first.stdout];
+  const again = local('--once');
+  expect(await again.ended).toBe(0);
+  expect(again.stdout).toContain(made);
+}, 240_000);
+
+test('with --once, a failed Snapshot and its copy end the command with exit code 1', async () => {
+  const backups = { volumeClaim: { name: 'broken' } };
+  save(cluster('shop'));
+  expect(await local('--once').ended).toBe(0);
+  writeFileSync(join(folder, '.data', 'volume.broken'), '');
+  save(
+    cluster('shop'),
+    object('Snapshot', 'monday', { clusterName: 'shop', backups }),
+    object('Snapshot', 'copy', { copyOf: 'monday', backups }),
+  );
+  const run = local('--once');
+  expect(await run.ended).toBe(1);
+  expect(run.stdout).toMatch(/shop: snapshot monday: failed: .*volume\.broken/);
+  expect(run.stdout).toContain('snapshot copy: failed: Snapshot monday has failed');
+}, 240_000);
+
+test('a port that is in use ends the command, and the error suggests other ports', async () => {
+  const other = createServer().listen(basePort, '127.0.0.1');
+  onTestFinished(() => void other.close());
+  await once(other, 'listening');
+  save(cluster('shop'));
+  const run = local();
+  expect(await run.ended).toBe(1);
+  expect(run.stderr).toMatch(new RegExp(`^port ${basePort} .* --base-port \\d+\\n$`));
+}, 240_000);

@@ -1,0 +1,35 @@
+/** Tests which changes of a running cluster restart its members, and how they are named. */
+import { expect, test } from 'vitest';
+import { API_VERSION } from '#api/kinds.ts';
+import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
+import { parseManifests } from '#local/manifest/manifest.ts';
+import { differences, needsRestart } from './changes.ts';
+
+function shop(spec: object): ClusterDefinition {
+  const apiVersion = API_VERSION;
+  const items = [
+    { apiVersion, kind: 'MemoryCluster', metadata: { name: 'shop' }, spec },
+    { apiVersion, kind: 'ACL', metadata: { name: 'staff' }, spec: { userNames: ['default'] } },
+  ];
+  return defineClusters(parseManifests('test', JSON.stringify({ kind: 'List', items })))[0];
+}
+
+test.for([
+  ['numShards', false, { numShards: 2 }],
+  ['numReplicasPerShard', false, { numReplicasPerShard: 2 }],
+  ['transactionLog.copies', false, { transactionLog: { copies: 5 } }],
+  ['storage.reclaimPolicy', false, { storage: { reclaimPolicy: 'Delete' } }],
+  ['parameters.timeout', false, { parameters: { timeout: '60' } }],
+  [
+    'pointInTimeRecovery, the archive location',
+    false,
+    { pointInTimeRecovery: { retentionDays: 1 } },
+  ],
+  ['aclName, users', false, { aclName: 'staff' }],
+  ['durability', true, { durability: 'async' }],
+  ['clusterMode', true, { clusterMode: false }],
+  ['ioPath', true, { ioPath: 'portable' }],
+] as const)('a change of %s needs a restart: %s', ([fields, restarts, spec]) => {
+  expect(differences(shop({}), shop(spec)).join(', ')).toBe(fields);
+  expect(needsRestart(shop({}), shop(spec))).toBe(restarts);
+});
