@@ -3,6 +3,7 @@
  * local.test.ts runs the blocks that work locally, and test/e2e runs those that need Kubernetes.
  */
 import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, expect, test } from 'vitest';
@@ -67,11 +68,14 @@ test.each(withCommands)('$path: the names in its inline commands exist', ({ comm
 });
 
 test('every metric that a page names exists', () => {
+  const info = readFileSync(join(ROOT, 'src/engine/commands/server/info-sections.ts'), 'utf8');
   const wrong = PAGES.flatMap(({ path, markdown }) =>
     metricsIn(markdown)
       // Other metrics come from prom-client. Pages name a histogram without its series suffix.
       .filter((name) => name.startsWith('holdfast_') && !isKnownMetric(name))
       .filter((name) => !isKnownMetric(`${name}_count`))
+      // Fields of INFO have the same prefix.
+      .filter((name) => !info.includes(`['${name}',`))
       // prometheus-adapter derives these metrics.
       .filter((name) => !markdown.includes(`name: {as: ${name}}`))
       .map((name) => `${path}: ${name}`),
