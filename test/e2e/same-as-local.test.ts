@@ -1,5 +1,5 @@
 /** Applies the same manifests and changes to Kubernetes and to local mode, and compares the statuses that they get. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster } from 'ioredis';
@@ -8,6 +8,7 @@ import type { Kind } from '#api/kinds.ts';
 import type { ConditionValue } from '#api/schema/blocks.ts';
 import { fieldAt, type KubeObject, listAt } from '#kube/object.ts';
 import { LocalControlPlane } from '#local/control-plane/control-plane.ts';
+import { clusterFiles } from '#local/files.ts';
 import { ClientPod } from './client-pod.ts';
 import { acl, API, memoryCluster, Namespace, secret, user } from './cluster.ts';
 import { eventually } from './shell.ts';
@@ -15,7 +16,7 @@ import { eventually } from './shell.ts';
 const PASSWORD = 'same-as-local-password-0123456789';
 const KEYS = 100;
 const BACKUPS = { volumeClaim: { name: 'backups', path: 'first' } };
-const SHOP = { tlsEnabled: false, numReplicasPerShard: 0, aclName: 'staff', backups: BACKUPS };
+const SHOP = { numReplicasPerShard: 0, aclName: 'staff', backups: BACKUPS };
 
 /** The conditions that describe pods, zones, volumes, Secrets and schedules, which local mode does not have. */
 const ONLY_ON_KUBERNETES = ['ZoneSpread', 'StorageFits', 'TLSReady', 'BackupHealthy', 'Paused'];
@@ -103,17 +104,21 @@ async function same(kind: Kind, name: string, expected: object): Promise<void> {
 }
 
 async function writeKeys(): Promise<void> {
-  const { address: host, port } = plane.store.find('MemoryCluster', 'shop')?.status?.endpoint ?? {};
+  const { address: host, port } =
+    plane.store.find('MemoryCluster', 'shop')?.status?.endpoint ?? expect.fail('no endpoint');
+  const tls = { ca: readFileSync(clusterFiles(plane.directory, 'shop').caForClients) };
   const client = new Cluster([{ host, port }], {
-    redisOptions: { username: 'app', password: PASSWORD },
+    redisOptions: { tls, username: 'app', password: PASSWORD },
+    clusterRetryStrategy: () => null,
   });
   for (let i = 0; i < KEYS; i++) await client.set(`key:${i}`, i);
   client.disconnect();
-  const pod = await ClientPod.start(namespace, { caConfigMap: '' });
+  const pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca' });
   await pod.script(
     ['python3', '-'],
     `import redis
-client = redis.RedisCluster(host="shop", port=6379, username="app", password="${PASSWORD}")
+client = redis.RedisCluster(host="shop", port=6379, ssl=True, ssl_cert_reqs="none",
+                            username="app", password="${PASSWORD}")
 for i in range(${KEYS}): client.set(f"key:{i}", i)`,
   );
 }
