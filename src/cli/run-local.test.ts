@@ -70,7 +70,7 @@ async function call(port: number, command: string, ...args: string[]): Promise<u
   return await client.call(command, ...args).finally(() => client.disconnect());
 }
 
-test('saved manifests restart a cluster, back it up, copy the backup and restore it as another cluster', async () => {
+test('a saved manifest backs up a cluster, copies the backup and restores it, but restarts no member', async () => {
   save(cluster('shop'));
   const run = local();
   await run.until('Running until Ctrl-C');
@@ -85,9 +85,9 @@ test('saved manifests restart a cluster, back it up, copy the backup and restore
     cluster('blog', { snapshotName: 'copy' }),
     ...snapshots,
   );
-  await run.until('shop: restarting all members to apply changes to: engine');
+  await run.until('shop: restart required for: engine');
   await run.until('blog: ready after');
-  expect(await call(basePort, 'INFO', 'server')).toContain('valkey');
+  expect(await call(basePort, 'INFO', 'server')).not.toContain('valkey');
   expect(portOf(run.stdout, 'blog')).toBeGreaterThan(basePort);
   expect(await call(portOf(run.stdout, 'blog'), 'GET', 'greeting')).toBe('hello');
   expect(await run.stop()).toBe(0);
@@ -97,13 +97,22 @@ test('saved manifests restart a cluster, back it up, copy the backup and restore
   expect(again.stdout).toMatch(
     /shop: snapshot copy: shop\/\S+\/copy\.json .* 1 keys .* namespace team/,
   );
-  expect(again.stdout).toContain('Verified: all parts of the backup are intact');
+  expect(again.stdout).toContain('Snapshot/monday: all parts of the backup are intact');
   expect(portOf(again.stdout, 'blog')).toBe(portOf(run.stdout, 'blog'));
   expect(globSync('.data/volume.backups/shop/*/monday.rdb', { cwd: folder })).toHaveLength(1);
   expect(existsSync(join(folder, '.data', 'local.objects'))).toBe(false);
+
+  const [, copy] = snapshots;
+  save(cluster('shop'), object('Snapshot', 'tuesday', { clusterName: 'shop' }), {
+    ...copy,
+    spec: { ...copy.spec, copyOf: 'tuesday' },
+  });
+  const other = local('--once');
+  expect(await other.ended).toBe(1);
+  expect(other.stdout).toMatch(/snapshot copy: failed: .* is not a copy of \S+tuesday/);
 }, 240_000);
 
-test('a Snapshot of a past time keeps its backup at the next start', async () => {
+test('a Snapshot of a past time keeps its backup at the next start, unless it selects another time', async () => {
   const archived = cluster('shop', {
     pointInTimeRecovery: { retentionDays: 1, intervalSeconds: 1 },
   });
@@ -124,6 +133,18 @@ test('a Snapshot of a past time keeps its backup at the next start', async () =>
   const again = local('--once');
   expect(await again.ended).toBe(0);
   expect(again.stdout).toContain(made);
+
+  save(
+    archived,
+    object('Snapshot', 'past', {
+      clusterName: 'shop',
+      time: new Date().toISOString(),
+      backups: { volumeClaim: { name: 'other' } },
+    }),
+  );
+  const changed = local('--once');
+  expect(await changed.ended).toBe(1);
+  expect(changed.stdout).toMatch(/snapshot past: failed: .* another time/);
 }, 240_000);
 
 test('with --once, a failed Snapshot and its copy end the command with exit code 1', async () => {
@@ -150,4 +171,16 @@ test('a port that is in use ends the command, and the error suggests other ports
   const run = local();
   expect(await run.ended).toBe(1);
   expect(run.stderr).toMatch(new RegExp(`^port ${basePort} .* --base-port \\d+\\n$`));
+}, 240_000);
+
+test('a cluster with two shards is backed up although its manifest asks for standalone mode', async () => {
+  save(cluster('shop', { numShards: 2 }));
+  expect(await local('--once').ended).toBe(0);
+  save(
+    cluster('shop', { clusterMode: false }),
+    object('Snapshot', 'monday', { clusterName: 'shop' }),
+  );
+  const run = local('--once');
+  expect(await run.ended).toBe(0);
+  expect(run.stdout).toMatch(/snapshot monday: shop.* 0 keys/);
 }, 240_000);

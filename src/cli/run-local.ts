@@ -14,6 +14,7 @@ import {
   backupSummary,
   connectionLines,
   eventLine,
+  EXIT_INTERRUPTED,
   memberLines,
   seconds,
   untilInterrupted,
@@ -47,8 +48,9 @@ export async function runLocal(run: LocalRun): Promise<void> {
   const watching = !once && paths.length > 0 && canWatch(paths) && watch(plane, paths, over.signal);
   try {
     if (services === undefined) {
-      await Promise.race([untilStarted(plane, run, output, over.signal), interrupted]);
+      const end = await Promise.race([untilStarted(plane, run, output, over.signal), interrupted]);
       if (!once) await interrupted;
+      else if (end === 'interrupted') process.exitCode = EXIT_INTERRUPTED;
     } else {
       const { runServices } = await import('./local-services.ts');
       await runServices(plane, services, interrupted);

@@ -116,10 +116,11 @@ export function backupSummary(
   return `${object}  ${completedAt}  ${records} keys  ${size(sizeBytes)}  namespace ${namespace}`;
 }
 
+export const EXIT_INTERRUPTED = 130;
 const INTERRUPTS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 function exitInterrupted(): never {
-  process.exit(130);
+  process.exit(EXIT_INTERRUPTED);
 }
 
 /** Runs `work`. An interrupt meanwhile runs the exit handlers, which the default action of a signal would skip. */

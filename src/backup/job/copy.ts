@@ -4,7 +4,7 @@ import { type Part, totalsOf } from '#protocol/backup/manifest.ts';
 import { copyName, partName } from '#protocol/backup/names.ts';
 import type { CopyTask } from '#protocol/backup/task.ts';
 import { withoutSettings } from '#backup/convert/without-settings.ts';
-import type { Store } from '#backup/store/store.ts';
+import { type Store, StoreError } from '#backup/store/store.ts';
 import { SnapshotCorruptError } from '#storage/snapshot/format.ts';
 import { Progress, type Reporter } from './progress.ts';
 import {
@@ -26,6 +26,12 @@ export async function copyBackup(
   const object = copyName(task.manifest, task.backup);
   const before = await findManifest(store, object);
   if (before !== null) {
+    // A copy keeps the times of its original, which may have been deleted since.
+    const { startedAt, completedAt } = (await findManifest(source, task.manifest)) ?? before;
+    if (startedAt !== before.startedAt || completedAt !== before.completedAt) {
+      const fault = `backup ${task.backup} in ${store.location} already exists and is not a copy of ${task.manifest}`;
+      throw new StoreError('Exists', `${fault}: delete it or choose another name`);
+    }
     emit({ type: 'backup', object, manifest: before });
     return;
   }

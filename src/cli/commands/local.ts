@@ -39,7 +39,7 @@ export const local: Subcommand = {
   summary: 'Run the clusters in Kubernetes manifests as local processes',
   synopsis: 'local MANIFEST… [--data DIR] [--console] [--aws]',
   description: [
-    'Run the MemoryClusters in Kubernetes manifests as processes on this machine until you press Ctrl-C. The manifests may also contain User, ACL, Secret, ParameterGroup, SubnetGroup and Snapshot objects. When you save a manifest, its changes are applied to the running clusters.',
+    'Run the MemoryClusters in Kubernetes manifests as processes on this machine until you press Ctrl-C. The manifests may also contain User, ACL, Secret, ParameterGroup, SubnetGroup and Snapshot objects. When you save a manifest, the changes that need no restart of the members are applied to the running clusters.',
     '`MANIFEST` is a YAML or JSON file, a folder of such files, or `-` for standard input.',
     'With `--console` or `--aws`, manifests are optional. With `--aws`, the command prints the environment variables with which the AWS CLI, the AWS SDKs and Terraform create and manage local clusters.',
   ],

@@ -1,5 +1,5 @@
 /** Plans the next step in creating a Snapshot's backup, from a cluster, its archive or another backup. Pure. */
-import { describeLocation, hasLocation } from '#api/backups.ts';
+import { describeLocation } from '#api/backups.ts';
 import type { Snapshot } from '#api/kinds.ts';
 import type { RecoveryPoint } from '#api/point-in-time.ts';
 import { roundBytes } from '#api/schema/quantity.ts';
@@ -29,9 +29,7 @@ export function backUp(observed: ObservedSnapshot, snapshot: Snapshot, now: stri
         const requeueAfterMs = jobInput.reason === 'Creating' ? BUSY_MS : WAITING_MS;
         return { ready: { status: 'False', ...jobInput }, requeueAfterMs };
       }
-      // A plan job has only the location of the archive.
-      const isElsewhere = jobInput.task.task === 'plan' && hasLocation(snapshot.spec.backups);
-      const { backups } = isElsewhere ? snapshot.spec : jobInput;
+      const { backups } = jobInput;
       const fields = { startedAt, backups, place: describeLocation(backups) };
       if (refusal !== '') return { ready: refused(refusal), fields, requeueAfterMs: REFUSED_MS };
       return { ready: CREATING, fields, send: jobInput, requeueAfterMs: BUSY_MS };

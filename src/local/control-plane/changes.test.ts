@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { API_VERSION } from '#api/kinds.ts';
 import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
-import { differences, needsRestart } from './changes.ts';
+import { differences, needsRestart, withLiveChanges } from './changes.ts';
 
 function shop(spec: object): ClusterDefinition {
   const apiVersion = API_VERSION;
@@ -28,8 +28,16 @@ test.for([
   ['aclName, users', false, { aclName: 'staff' }],
   ['durability', true, { durability: 'async' }],
   ['clusterMode', true, { clusterMode: false }],
+  ['tls.clientAuth', true, { tls: { clientAuth: 'Required' } }],
+  ['resources.limits.memory', true, { resources: { limits: { memory: '320Mi' } } }],
   ['ioPath', true, { ioPath: 'portable' }],
 ] as const)('a change of %s needs a restart: %s', ([fields, restarts, spec]) => {
   expect(differences(shop({}), shop(spec)).join(', ')).toBe(fields);
   expect(needsRestart(shop({}), shop(spec))).toBe(restarts);
+  expect(withLiveChanges(shop({}), shop(spec))).toEqual(shop(restarts ? {} : spec));
+});
+
+test('a standalone cluster gets no more shards until it restarts', () => {
+  const standalone = shop({ clusterMode: false });
+  expect(withLiveChanges(standalone, shop({ numShards: 2 }))).toEqual(standalone);
 });

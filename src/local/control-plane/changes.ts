@@ -29,6 +29,32 @@ function startValues(definition: ClusterDefinition): readonly unknown[] {
   ];
 }
 
+/**
+ * Returns `running` with the changes that need no restart, so that the members of a shard never differ in the others.
+ */
+export function withLiveChanges(
+  running: ClusterDefinition,
+  wanted: ClusterDefinition,
+): ClusterDefinition {
+  const { pointInTimeRecovery: _, follow: _follow, ...was } = running.spec;
+  const { spec: desired, acl, users, archiveLocation, source, inactive } = wanted;
+  const spec = {
+    ...was,
+    // Members in standalone mode would not redirect clients to other shards.
+    numShards: was.clusterMode ? desired.numShards : was.numShards,
+    numReplicasPerShard: desired.numReplicasPerShard,
+    transactionLog: { ...was.transactionLog, copies: desired.transactionLog.copies },
+    storage: { ...was.storage, reclaimPolicy: desired.storage.reclaimPolicy },
+    aclName: desired.aclName,
+    parameterGroupName: desired.parameterGroupName,
+    parameters: desired.parameters,
+    backups: desired.backups,
+    ...(desired.follow && { follow: desired.follow }),
+    ...(desired.pointInTimeRecovery && { pointInTimeRecovery: desired.pointInTimeRecovery }),
+  };
+  return { ...running, spec, acl, users, archiveLocation, source, inactive };
+}
+
 /** Returns the names of the fields and parts that differ and have an effect. */
 export function differences(one: ClusterDefinition, other: ClusterDefinition): string[] {
   const parts = PARTS.filter(([part]) => !isDeepStrictEqual(one[part], other[part]));

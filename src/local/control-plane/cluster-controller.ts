@@ -14,13 +14,15 @@ import type { LocalMember } from '#local/cluster.ts';
 import { type ClusterDefinition, type Desired, desiredOf } from '#local/definition.ts';
 import { type ClusterFiles, clusterFiles, DamagedFileError } from '#local/files.ts';
 import type { BackupSource } from '#local/member-access.ts';
+import { readRecords } from '#local/records.ts';
 import { readState } from '#local/state.ts';
 import type { AppliedUsers } from '#control/access/acl-plan.ts';
 import { commandEvents, lastCommands } from '#control/shards/commands.ts';
 import { reshardingEvents, shardEvents } from '#control/status/shard-events.ts';
 import { isSeeding } from '#control/topology/following/seeding.ts';
+import { decideClusterMode } from '#control/topology/shard-count.ts';
 import { keptUserNames } from '#control/topology/settings.ts';
-import { differences, needsRestart } from './changes.ts';
+import { differences, needsRestart, withLiveChanges } from './changes.ts';
 import { ownsFolder, removeFolder } from './cluster-folder.ts';
 import { ClusterRun, isSteady } from './cluster-run.ts';
 import { clusterStatus, hasSettings } from './cluster-status.ts';
@@ -35,6 +37,8 @@ const FIRST_RETRY_MS = 1000;
 const LONGEST_RETRY_MS = 60_000;
 
 export interface ClusterContext extends PlaneContext {
+  /** True if a change that needs a restart of the members waits for the next start of the process. */
+  readonly defersRestarts: boolean;
   /** The store has one namespace, but backups and tokens name the namespace in a cluster's manifest. */
   readonly namespaceOf: (cluster: string) => string;
   /** Returns null if the cluster must not start yet. */
@@ -97,7 +101,7 @@ export class ClusterController implements StartedCluster {
   /** Performs one step. It writes the status before it first waits, so a status of an earlier run is never visible. */
   async reconcile(object: MemoryCluster): Promise<void> {
     const { store } = this.#context;
-    const desired = this.#desired(object);
+    const desired = this.#withoutDeferred(object, this.#desired(object));
     const { definition, refusals } = desired;
     if (!isDeepStrictEqual(definition, this.#wanted)) this.#retryAtMs = 0;
     this.#wanted = definition;
@@ -138,11 +142,36 @@ export class ClusterController implements StartedCluster {
       const { store, namespaceOf } = this.#context;
       const metadata = { ...object.metadata, namespace: namespaceOf(object.metadata.name) };
       const kept = readState(this.#files)?.settings ?? null;
-      return desiredOf(readObjects(store), { ...object, metadata }, kept, running);
+      const spec = { ...object.spec, clusterMode: this.#clusterMode(object) };
+      return desiredOf(readObjects(store), { ...object, metadata, spec }, kept, running);
     } catch (error) {
       const refusals = [{ reason: 'Invalid', message: errorMessage(error) }] as const;
       return { definition: running, refusals, parameterGroup: object.status?.parameterGroup };
     }
+  }
+
+  /** The members of a cluster with several shards run in cluster mode, regardless of the spec. */
+  #clusterMode(object: MemoryCluster): boolean {
+    if (object.spec.clusterMode) return true;
+    const numShards = Math.max(1, readRecords(this.#files).length);
+    const { clusterMode, refused } = decideClusterMode(false, { numShards });
+    this.#announce(object, 'Warning', 'ClusterModeStays', refused.join('; '));
+    return clusterMode;
+  }
+
+  #withoutDeferred(object: MemoryCluster, desired: Desired): Desired {
+    const run = this.#run;
+    if (!this.#context.defersRestarts || run?.isStarted !== true || desired.definition === null)
+      return desired;
+    const definition = withLiveChanges(run.definition, desired.definition);
+    const deferred = differences(definition, desired.definition).join(', ');
+    this.#announce(
+      object,
+      'Normal',
+      'ChangeWaits',
+      deferred && `restart required for: ${deferred}`,
+    );
+    return { ...desired, definition };
   }
 
   async #converge(object: MemoryCluster, wanted: ClusterDefinition): Promise<void> {

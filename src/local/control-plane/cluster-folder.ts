@@ -12,10 +12,9 @@ import { type ClusterFiles, removeFile, removeIfEmpty, removeNamed } from '#loca
 import { removeSource } from '#local/following/source.ts';
 import { isFree } from '#local/ports.ts';
 import { removeMember } from '#local/processes.ts';
-import { existingMembers, readRecords } from '#local/records.ts';
+import { existingMembers, readRecords, wasFormed } from '#local/records.ts';
 import { readState, saveState, storedPorts } from '#local/state.ts';
 import { parseMemberName } from '#control/topology/members.ts';
-import { isRestored } from './restore.ts';
 
 const EXIT_WITHIN_MS = 10_000;
 const POLL_INTERVAL_MS = 100;
@@ -35,17 +34,19 @@ export function ownsFolder(
  * Prepares the folder for a start. Resolves to true if the cluster must be restored; the members of an interrupted
  * restore are discarded.
  * @param adoptsAny true for a cluster from a manifest, which is identified by its name alone.
+ * @param hasBackup true if a new cluster would be restored from a backup.
  */
 export async function claimFolder(
   files: ClusterFiles,
   object: MemoryCluster,
-  adoptsAny: boolean,
+  { adoptsAny, hasBackup }: { readonly adoptsAny: boolean; readonly hasBackup: boolean },
 ): Promise<boolean> {
   const { name, uid = '' } = object.metadata;
   const state = readState(files);
-  if (state === null && readRecords(files).length + existingMembers(files, name).length === 0) {
-    saveState(files, { clusterId: uid, ports: {}, settings: null, fromBackup: isRestored(object) });
-    return isRestored(object);
+  const [records, members] = [readRecords(files), existingMembers(files, name)];
+  if (state === null && records.length + members.length === 0) {
+    saveState(files, { clusterId: uid, ports: {}, settings: null, fromBackup: hasBackup });
+    return hasBackup;
   }
   if (!adoptsAny && !ownsFolder(files, object)) {
     throw new Error(
@@ -53,9 +54,20 @@ export async function claimFolder(
     );
   }
   await untilMembersExit(files);
-  if (state?.fromBackup !== true || state.served === true) return false;
+  if (state === null || state.served === true) return false;
+  // An earlier start may have failed before it formed a shard.
+  const isUnformed = records.length === 0 && !members.some((one) => wasFormed(files, one.name));
+  if (state.fromBackup !== true && !(hasBackup && isUnformed)) return false;
+  if (adoptsAny && !hasBackup) {
+    // The members have their initial snapshots before any shard is formed.
+    if (records.length >= object.spec.numShards) return false;
+    throw new Error(
+      `the restore of ${name} was interrupted: delete ${files.root}, and repeat the restore or start with an empty cluster`,
+    );
+  }
+  saveState(files, { ...state, fromBackup: true });
   removeShards(files, name);
-  return isRestored(object);
+  return hasBackup;
 }
 
 /** Makes a cluster choose new ports if it shares one with another cluster, because they ran separately before. */

@@ -13,7 +13,7 @@ import { describeRecoveryPoint } from '#control/topology/archive-status.ts';
 import { claimFolder, releaseSharedPorts } from './cluster-folder.ts';
 import { announce, type PlaneContext } from './context.ts';
 import { timestamp } from './file-store.ts';
-import { prepareRestore, type RestoreRun } from './restore.ts';
+import { isRestored, prepareRestore, type RestoreRun } from './restore.ts';
 import type { StartOptions } from './start-options.ts';
 
 export class ClusterRun {
@@ -95,7 +95,10 @@ export class ClusterRun {
         .map(({ metadata }) => clusterFiles(directory, metadata.name));
       releaseSharedPorts(files, all);
     }
-    const restores = await claimFolder(files, object, store.isMirrored(object));
+    const restores = await claimFolder(files, object, {
+      adoptsAny: store.isMirrored(object),
+      hasBackup: isRestored(object) || this.#options.bringContent !== undefined,
+    });
     const run: RestoreRun = {
       signal,
       scratch: this.#scratch,
@@ -107,7 +110,8 @@ export class ClusterRun {
         announce(this.#context, object, { type: 'Normal', reason: 'RecoveryPlanned', note });
       },
     };
-    const prepared = restores ? await prepareRestore(this.#context, definition, run) : null;
+    const prepared =
+      restores && isRestored(object) ? await prepareRestore(this.#context, definition, run) : null;
     const bringContent = async (access: ClusterAccess): Promise<void> => {
       for (const what of (await prepared?.upload(access)) ?? []) {
         announce(this.#context, object, {

@@ -31,7 +31,10 @@ const RECONCILE_INTERVAL_MS = 200;
 export interface ControlPlaneOptions extends Omit<PlaneContext, 'store'> {
   /** Read-only objects in addition to the stored ones. */
   readonly manifests?: Manifests;
-  /** True to run only the manifests. No objects are stored, so other such processes can share the data folder. */
+  /**
+   * True to run only the manifests. No objects are stored, so other such processes can share the data folder. Changes
+   * that need a restart of the members wait for the next start.
+   */
   readonly manifestsOnly?: boolean;
   /** The first port of new clusters; 0 for any. Defaults to their `spec.port`. */
   readonly basePort?: number | undefined;
@@ -86,6 +89,7 @@ export class LocalControlPlane {
     this.#context = {
       ...options,
       store,
+      defersRestarts: options.manifestsOnly === true,
       clusterNamed: (name) => this.#clusters.get(name),
       namespaceOf: (name) => this.#listed.get(name)?.metadata.namespace ?? NAMESPACE,
       startOptions: (definition) => this.#startOptions(definition),
@@ -106,7 +110,7 @@ export class LocalControlPlane {
     const { manifests, unrestored } = manifestsOnly
       ? selfContained(given)
       : { manifests: given, unrestored: [] };
-    const objects = manifestObjects(this.store, manifests);
+    const objects = manifestObjects(this.store, manifests, !manifestsOnly);
     const added = [...manifests.clusters.keys()].filter((name) => !this.#lockedClusters.has(name));
     if (manifestsOnly && added.length > 0) {
       this.#unlocks.push(await lockClusters(directory, added));

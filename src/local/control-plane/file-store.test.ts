@@ -120,3 +120,18 @@ test('a saved manifest changes its cluster, but cannot open or remove it', () =>
     spec: { numShards: 2 },
   });
 });
+
+test('a saved manifest neither admits clients without a certificate nor redirects a Snapshot', () => {
+  const strict = { ...SHOP, spec: { tls: { clientAuth: 'Required' } } };
+  const monday = (clusterName: string) => ({ ...SHOP, kind: 'Snapshot', spec: { clusterName } });
+  mirror(strict, monday('shop'));
+  expect(() => mirror(SHOP, monday('shop'))).toThrow('lowering tls.clientAuth');
+  expect(() => mirror(strict, monday('blog'))).toThrow(/Snapshot.*clusterName/);
+});
+
+test('a cluster that could not be created may be removed from the manifests', () => {
+  mirror(SHOP);
+  store.writeStatus(SHOP, { phase: 'create-failed' });
+  mirror();
+  expect(store.objects('MemoryCluster')).toEqual([]);
+});

@@ -1,6 +1,6 @@
 /** Converts manifests to objects for the store. A set of manifests is applied entirely or not at all. */
 import { OPEN_ACCESS } from '#api/acl.ts';
-import type { Kind, ResourceOf } from '#api/kinds.ts';
+import type { Kind, MemoryCluster, ResourceOf } from '#api/kinds.ts';
 import { ANNOTATIONS } from '#api/names.ts';
 import { describeErrors, parseManifest } from '#api/schema/parse.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -8,8 +8,15 @@ import { defineClusters } from '#local/definition.ts';
 import { ManifestError, type Manifests, type Secret } from '#local/manifest/manifest.ts';
 import { type FileStore, NAMESPACE } from './file-store.ts';
 
-/** Throws {@link ManifestError}. */
-export function manifestObjects(store: FileStore, manifests: Manifests): readonly KubeObject[] {
+/**
+ * Throws {@link ManifestError}.
+ * @param restarts false if changes that need a restart of the members are deferred, and therefore cannot do harm.
+ */
+export function manifestObjects(
+  store: FileStore,
+  manifests: Manifests,
+  restarts = true,
+): readonly KubeObject[] {
   const { secrets, ...ofKind } = manifests;
   // A cluster in a manifest must be complete. Snapshots may refer to stored objects.
   defineClusters(manifests);
@@ -23,27 +30,50 @@ export function manifestObjects(store: FileStore, manifests: Manifests): readonl
       ({ kind, metadata }) =>
         `${kind}/${metadata.name} was already created through the console or the AWS API: delete it, or choose another name`,
     );
-  problems.push(...refusedChanges(store, manifests));
+  problems.push(...refusedChanges(store, manifests, restarts));
   if (problems.length > 0) throw new ManifestError(problems);
   return objects;
 }
 
 /** A truncated file can be valid, so a change must neither stop a cluster nor remove its authentication. */
-function refusedChanges(store: FileStore, { clusters }: Manifests): readonly string[] {
-  const running = store.resources('MemoryCluster').filter((cluster) => store.isMirrored(cluster));
-  return running.flatMap((previous) => {
-    const what = `MemoryCluster/${previous.metadata.name}`;
-    const next = clusters.get(previous.metadata.name);
-    if (next === undefined) return [`${what}: removing a cluster requires a restart`];
-    const { aclName } = previous.spec;
-    if (next.spec.aclName === OPEN_ACCESS && aclName !== OPEN_ACCESS) {
-      return [
-        `${what}: removing the ACL ${aclName} opens the cluster to all clients and requires a restart`,
-      ];
-    }
-    const parsed = parseManifest('MemoryCluster', next, { previous });
-    return parsed.ok ? [] : [`${what}: ${describeErrors(parsed.errors)}`];
+function refusedChanges(
+  store: FileStore,
+  { clusters, snapshots }: Manifests,
+  restarts: boolean,
+): readonly string[] {
+  const ofClusters = store.resources('MemoryCluster').flatMap((previous) => {
+    if (!store.isMirrored(previous)) return [];
+    const problem = clusterProblem(previous, clusters.get(previous.metadata.name), restarts);
+    return problem === '' ? [] : [`MemoryCluster/${previous.metadata.name}: ${problem}`];
   });
+  const ofSnapshots = [...snapshots].flatMap(([name, next]) => {
+    const previous = store.find('Snapshot', name);
+    if (previous === undefined || !store.isMirrored(previous)) return [];
+    const parsed = parseManifest('Snapshot', next, { previous });
+    return parsed.ok ? [] : [`Snapshot/${name}: ${describeErrors(parsed.errors)}`];
+  });
+  return [...ofClusters, ...ofSnapshots];
+}
+
+function clusterProblem(
+  previous: MemoryCluster,
+  next: MemoryCluster | undefined,
+  restarts: boolean,
+): string {
+  if (next === undefined)
+    return ['create-failed', 'restore-failed'].includes(previous.status?.phase ?? '')
+      ? ''
+      : 'removing a cluster requires a restart';
+  const { aclName, tls } = previous.spec;
+  if (next.spec.aclName === OPEN_ACCESS && aclName !== OPEN_ACCESS) {
+    return `removing the ACL ${aclName} opens the cluster to all clients and requires a restart`;
+  }
+  if (!restarts) return '';
+  if (tls.clientAuth === 'Required' && next.spec.tls.clientAuth !== 'Required') {
+    return 'lowering tls.clientAuth admits clients without a certificate and requires a restart';
+  }
+  const parsed = parseManifest('MemoryCluster', next, { previous });
+  return parsed.ok ? '' : describeErrors(parsed.errors);
 }
 
 /** Keeps only the tags of the annotations. The others could allow changes, or repeat an operation at every start. */

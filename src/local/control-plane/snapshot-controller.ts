@@ -83,7 +83,12 @@ export class SnapshotController implements SnapshotPlatform {
 
   async report(object: KubeObject, { status, events }: SnapshotPlan): Promise<void> {
     this.#context.store.writeStatus(object, status);
-    for (const event of events) announce(this.#context, object, event);
+    for (const event of events) {
+      // In a terminal, the condition's type would make a failure look like a success.
+      const { message = event.note } =
+        status.conditions.find(({ reason }) => reason === event.reason) ?? {};
+      announce(this.#context, object, { ...event, note: message });
+    }
   }
 
   async #start(snapshot: Snapshot, input: JobInput): Promise<string> {

@@ -11,6 +11,7 @@ import {
 } from '#control/snapshot/job-state.ts';
 import type { JobInput } from '#control/snapshot/step.ts';
 import { backupName } from '#control/snapshot/task.ts';
+import { recoveryTarget } from '#control/topology/archiving.ts';
 import type { JobResult, OpenLocation } from '#local/backups/backup-job.ts';
 import type { BackupSource } from '#local/member-access.ts';
 import type { Report, Task } from '#protocol/backup/task.ts';
@@ -64,7 +65,7 @@ export class LocalSnapshotJob {
 
   async #run(): Promise<void> {
     for (let retries = 0; ; retries++) {
-      const result = (await this.#earlierBackup()) ?? (await this.#attempt());
+      const result = await this.#attempt();
       if (result.type !== 'failed') {
         this.state = { state: 'done', result };
         return;
@@ -80,24 +81,26 @@ export class LocalSnapshotJob {
     }
   }
 
-  #attempt(): Promise<JobResult<Result['type']>> {
+  async #attempt(): Promise<JobResult<Result['type']>> {
+    const plans: JobResult<'plan'>[] = [];
     const onReport = (report: Report): void => {
+      if (report.type === 'plan') plans.push(report);
       if (report.type === 'progress')
         this.state = { state: 'busy', percentage: percentageOf(report), problem: '' };
     };
-    const expected = RESULTS[this.task] ?? 'backup';
-    return runStoreJob(
-      this.#context,
-      this.#abort.signal,
-      expected,
-      (open) => this.#localTask(open),
-      onReport,
-    );
+    const replay = this.#replayAsRequested();
+    const input = replay ?? this.#input;
+    const expected = RESULTS[input.task.task] ?? 'backup';
+    const build = (open: OpenLocation<BackupLocation>): Task => this.#localTask(input, open);
+    const result = await runStoreJob(this.#context, this.#abort.signal, expected, build, onReport);
+    return this.task === 'plan' && result.type === 'backup' ? (plans.at(-1) ?? result) : result;
   }
 
   /** The input has the paths, hosts and memory of a pod, which this replaces. */
-  #localTask(open: OpenLocation<BackupLocation>): Task {
-    const { task, backups, source = backups } = this.#input;
+  #localTask(
+    { task, backups, source = backups }: JobInput,
+    open: OpenLocation<BackupLocation>,
+  ): Task {
     return {
       ...task,
       ...open(backups),
@@ -109,23 +112,21 @@ export class LocalSnapshotJob {
   }
 
   /**
-   * A Snapshot from a manifest has no status at the next start. If it selects a past time, a new plan could fail, or
-   * name another time than its backup has. Resolves to null if the task must run.
+   * A Snapshot from a manifest has no status at the next start, so a new plan could select another time than its backup
+   * has. Both of its jobs therefore replay the target in its spec. The backup records that target and its plan, and a
+   * later job reports them again or refuses another target. Returns null for other Snapshots and tasks.
    */
-  async #earlierBackup(): Promise<JobResult<'backup'> | null> {
-    const { task, backups: archive } = this.#input;
-    if (task.task !== 'plan' || !this.#context.store.isMirrored(this.#snapshot)) return null;
-    const { backups } = this.#snapshot.spec;
-    const listed = await runStoreJob(this.#context, this.#abort.signal, 'list', (open) => ({
-      ...open(hasLocation(backups) ? backups : archive),
-      task: 'list',
-    }));
-    if (listed.type === 'failed') return listed;
-    const found = listed.backups.find(
-      ({ manifest }) =>
-        manifest.backup === this.#backupName && manifest.cluster.clusterId === task.clusterId,
-    );
-    return found === undefined ? null : { type: 'backup', ...found };
+  #replayAsRequested(): JobInput | null {
+    const { task, backups, source = backups } = this.#input;
+    const { spec } = this.#snapshot;
+    const target = recoveryTarget(spec);
+    if (task.task !== 'plan' && task.task !== 'replay') return null;
+    if (target === null || !this.#context.store.isMirrored(this.#snapshot)) return null;
+    return {
+      task: { ...task, task: 'replay', target, from: task, backup: '', memoryBytes: 0 },
+      backups: hasLocation(spec.backups) ? spec.backups : backups,
+      source,
+    };
   }
 
   /** A stored Snapshot must not find the retained backup of a predecessor. One from a manifest must find its own. */

@@ -30,7 +30,6 @@ export function startInOrder(
   basePort: number | undefined,
 ): StartOptions | null {
   const hasStarted = (one: string): boolean => clusters.get(one)?.hasStarted === true;
-  if (hasStarted(name)) return {};
   if (!order.slice(0, order.indexOf(name)).every(hasStarted)) return null;
   const beside = [...clusters.values()].flatMap(({ members }) => members.map(({ ports }) => ports));
   if (basePort === undefined) return { beside };
