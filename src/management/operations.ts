@@ -63,7 +63,11 @@ export async function failOver(
   signal: AbortSignal,
 ): Promise<string> {
   const primary = checkFailover(cluster, target);
-  if (primary === '') {
+  // The status of a shard without a primary keeps the name of the last one.
+  const shard = listAt(cluster, 'status', 'shards').find(
+    (one) => stringAt(one, 'primary') === primary,
+  );
+  if (primary === '' || stringAt(shard, 'state') === 'unavailable') {
     const message = 'the shard has no primary: it elects one when a majority of its members runs';
     throw new ManagementError('invalid-state', message, cluster.metadata.name);
   }
