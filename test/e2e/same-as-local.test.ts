@@ -104,8 +104,9 @@ async function same(kind: Kind, name: string, expected: object): Promise<void> {
 }
 
 async function writeKeys(): Promise<void> {
-  const { address: host, port } =
-    plane.store.find('MemoryCluster', 'shop')?.status?.endpoint ?? expect.fail('no endpoint');
+  const endpoint = plane.store.find('MemoryCluster', 'shop')?.status?.endpoint;
+  if (endpoint === undefined) throw new Error('the local cluster has no endpoint');
+  const { address: host, port } = endpoint;
   const tls = { ca: readFileSync(clusterFiles(plane.directory, 'shop').caForClients) };
   const client = new Cluster([{ host, port }], {
     redisOptions: { tls, username: 'app', password: PASSWORD },
