@@ -7,7 +7,6 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeClient } from '#clients/admin/client.ts';
 import type {
-  SwitchoverResult,
   TokenTrust,
   KeyspaceDigest,
   MemberStatus,
@@ -16,9 +15,10 @@ import type {
 } from '#protocol/admin/wire.ts';
 import type { ClusterAccess, ShardAccess } from '#protocol/backup/task.ts';
 import type { Options } from '#protocol/config/options.ts';
+import { switchoverAction } from '#control/shards/actions.ts';
+import { sendAction } from '#control/shards/send.ts';
 import { type Member, shardNames } from '#control/topology/members.ts';
 import { type Primary, primaryOf, type ShardView } from '#control/topology/shard.ts';
-import { decideClusterMode } from '#control/topology/shard-count.ts';
 import type { PlannedShard } from '#control/topology/shards.ts';
 import { equalSlotRanges } from '#control/topology/slots.ts';
 import { type ClusterCertificates, ensureCertificates } from './certificates.ts';
@@ -140,7 +140,6 @@ export class LocalCluster {
   readonly #options: LocalClusterOptions;
   readonly #files: ClusterFiles;
   #state: LiveState | null = null;
-  /** The applied definition. It has the members' actual cluster mode. */
   #definition: ClusterDefinition;
   #processes: Processes | null = null;
   #reconciler: Reconciler | null = null;
@@ -239,7 +238,7 @@ export class LocalCluster {
       beside = [],
       freePortsFrom,
     } = this.#options;
-    const definition = this.#decideMode();
+    const definition = this.#definition;
     const { spec, encryptionKey } = definition;
     const memberList = memberListFor(definition, this.#files, NOTHING_OBSERVED);
     // The first reconcile cleans up the members of shards that were removed or never formed.
@@ -378,17 +377,6 @@ export class LocalCluster {
     this.#options.onEvent?.({ type: 'refused', message });
   }
 
-  /** A cluster with several shards runs in cluster mode, regardless of the manifest. */
-  #decideMode(): ClusterDefinition {
-    const { definition, onEvent } = this.#options;
-    const { spec } = definition;
-    const numShards = Math.max(1, readRecords(this.#files).length);
-    const { clusterMode, refused } = decideClusterMode(spec.clusterMode, { numShards });
-    for (const message of refused) onEvent?.({ type: 'refused', message });
-    this.#definition = { ...definition, spec: { ...spec, clusterMode } };
-    return this.#definition;
-  }
-
   /** Stops the replicator, the archiver and then all members, and waits for them. Data and ports are kept. */
   async stop(): Promise<void> {
     this.#stopping = true;
@@ -440,12 +428,10 @@ export class LocalCluster {
   }
 
   /** Starts a switchover to the memberId `target`, or to any replica. Resolves when another member is the leader. */
-  async switchover(shard: string, target?: string): Promise<SwitchoverResult> {
+  async switchover(shard: string, target?: string): Promise<void> {
     const primary = await this.#findPrimary(shard);
     if (primary === undefined) throw new Error(`shard ${shard} has no primary now`);
-    const { configIndex, term } = primary.status;
-    const request = { configIndex, term, ...(target === undefined ? {} : { target }) };
-    return await this.#member(primary.name).client.switchover(request);
+    await sendAction(this.clientOf(primary.name), switchoverAction(primary, target));
   }
 
   async #findPrimary(shard: string): Promise<Primary | undefined> {

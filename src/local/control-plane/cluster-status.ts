@@ -96,12 +96,6 @@ export function clusterStatus(findings: Findings): MemoryClusterStatus {
 
 /** The limit of the schema. */
 const MAX_INACTIVE_FIELDS = 100;
-const APPLYING_USERS: ClusterIntent = {
-  type: 'ACLSynced',
-  status: 'False',
-  reason: 'Applying',
-  message: 'users are being applied',
-};
 const NO_STATUS: MemoryClusterStatus = {
   shards: [],
   inactiveFields: [],
@@ -208,13 +202,12 @@ function memberConditions(
     const unknown = hasServed(object) ? 'MembersUnknown' : 'Creating';
     return [starting, { type: 'QuorumHealthy', status: 'Unknown', reason: unknown, message }];
   }
-  const acl = aclSynced(facts);
   return [
     run?.isStarted === true ? readyCondition(facts) : starting,
     quorum(facts, timestamp()),
     slotsAssigned(facts),
     // The observation may predate a change of the users.
-    acl.status === 'True' && current === null ? APPLYING_USERS : acl,
+    aclSynced(current === null ? { ...facts, appliedRevision: -1 } : facts),
     membersReachable(facts),
   ];
 }
