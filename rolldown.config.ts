@@ -59,11 +59,23 @@ const ASSETS = ['engine/lua/lua.wasm', 'engine/lua/LICENSES.txt', 'engine/vector
 const NATIVE_MODULE = 'node/io/native/io.node';
 
 /**
- * The only package that the build includes. As a dependency, it would install client-node 0.20 and its vulnerable
+ * The build includes this package. As a dependency, it would install client-node 0.20 and its vulnerable
  * dependencies, because npm applies `overrides` only to the root project. Its own imports stay external, so `async`
  * and `gaxios` are dependencies of Holdfast.
  */
 export const INCLUDED_PACKAGE = '@dot-i/k8s-operator';
+
+/**
+ * The build copies the few validators that a member uses into its program. Loading the whole package costs every member
+ * about 2.5 MiB of memory.
+ */
+const MEMBER_PACKAGE = 'valibot';
+
+/** The licenses of the packages whose code is in dist/, by their path there. */
+const LICENSES = {
+  'operator/k8s-operator.LICENSE': `${INCLUDED_PACKAGE}/LICENSE`,
+  'node/valibot.LICENSE': `${MEMBER_PACKAGE}/LICENSE.md`,
+};
 
 /** The package.json of dist/, which resolves `#node/main.ts` to the same program as in the sources. */
 const PACKAGE = {
@@ -123,10 +135,10 @@ const assets = (wasm: WasmNeed): Plugin => ({
       if (isOptional && !existsSync(path)) continue;
       this.emitFile({ type: 'asset', fileName, source: readFileSync(path) });
     }
-    const license = readFileSync(
-      join(import.meta.dirname, 'node_modules', INCLUDED_PACKAGE, 'LICENSE'),
-    );
-    this.emitFile({ type: 'asset', fileName: 'operator/k8s-operator.LICENSE', source: license });
+    for (const [fileName, path] of Object.entries(LICENSES)) {
+      const license = readFileSync(join(import.meta.dirname, 'node_modules', path));
+      this.emitFile({ type: 'asset', fileName, source: license });
+    }
     const source = `${JSON.stringify(PACKAGE, null, 2)}\n`;
     this.emitFile({ type: 'asset', fileName: 'package.json', source });
   },
@@ -134,21 +146,21 @@ const assets = (wasm: WasmNeed): Plugin => ({
 
 /** Returns the builds that write all programs into `dir`. They must run in this order. */
 export function buildsInto(dir: string, wasm: WasmNeed = 'required'): BuildOptions[] {
-  const of = (names: readonly string[]): BuildOptions => ({
+  const of = (names: readonly string[], included: string): BuildOptions => ({
     input: Object.fromEntries(names.map((name) => [name, `src/${name}.ts`])),
     cwd: import.meta.dirname,
     platform: 'node',
     checks: { bundlerTimings: false },
-    external: (id) => /^[^.#/]/.test(id) && id !== INCLUDED_PACKAGE,
+    external: (id) => /^[^.#/]/.test(id) && id !== included,
   });
   return [
     {
-      ...of(PROGRAMS),
+      ...of(PROGRAMS, INCLUDED_PACKAGE),
       output: { dir, cleanDir: true, chunkFileNames: 'shared/[name].js', comments: false },
       plugins: [plainFields, narrowText, assets(wasm)],
     },
     {
-      ...of([MEMBER]),
+      ...of([MEMBER], MEMBER_PACKAGE),
       output: { dir, comments: false },
       plugins: [requireModules(HOT_MODULES), plainFields, constantFunctions, narrowText],
     },
