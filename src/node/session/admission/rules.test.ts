@@ -38,6 +38,19 @@ test('allow-oom lets a script exceed maxmemory, but not use the reserve of the d
   expect(client.send('EVAL', script, 0, 'DEL', 'k')).toBe(':1\r\n');
 });
 
+test.each(['', '#!lua flags=allow-oom\n'])(
+  'a script that meets a full disk after a write is rolled back: %j',
+  (shebang) => {
+    const host = new TestHost();
+    const client = host.connect();
+    const move = `${shebang}return redis.pcall('LPUSH', KEYS[2], redis.call('RPOP', KEYS[1]))`;
+    client.send('RPUSH', '{q}from', 'job');
+    host.shortage = 'disk';
+    expect(client.send('EVAL', move, 2, '{q}from', '{q}to')).toBe(`-${ERRORS.diskFull}\r\n`);
+    expect(client.send('LINDEX', '{q}from', 0)).toBe('$3\r\njob\r\n');
+  },
+);
+
 test('as in Redis, a monitor cannot write or publish through a script either', () => {
   const monitor = new TestHost().connect();
   const refusal = `-${ERRORS.monitorReadsNothing}\r\n`;

@@ -379,7 +379,9 @@ export class ScriptRunner implements LuaHost {
       reply.error(refusal);
       const code = errorCode(reply.bytes, 0);
       this.#host.statistics.countError(code);
-      if (this.#budget.hasWritten && RETRIED_CODES.has(code)) this.end(refusal);
+      // Redis never stops a script for OOM after its first write, so scripts are not prepared for a full disk.
+      const undoesScript = RETRIED_CODES.has(code) || refusal === ERRORS.diskFull;
+      if (this.#budget.hasWritten && undoesScript) this.end(refusal);
     }
     if (reply.bytes[0] === MINUS) {
       this.#lastError = reply.bytes.slice(0, Math.min(reply.length - 2, LARGE_REPLY_BYTES));
