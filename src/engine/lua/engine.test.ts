@@ -288,6 +288,17 @@ test('C functions respect the memory limit', () => {
   expect(lua.usedBytes).toBeLessThan(1024 * 1024);
 });
 
+test('the garbage of a script that catches a memory error is collected, so that new scripts compile', () => {
+  const { lua, run } = start();
+  for (let round = 0; round < 3; round++) {
+    expect(
+      run('pcall(function() local t = {} for i = 1, 1e9 do t[i] = {i} end end) return 1'),
+    ).toBe(':1\r\n');
+    expect(lua.usedBytes).toBeLessThan(1024 * 1024);
+    expect(run(`return ${round}`)).toBe(`:${round}\r\n`);
+  }
+});
+
 test('the memory limit counts live data but not garbage, and the engine survives reaching it', () => {
   const { lua, run } = start();
   expect(run('local s = "x" while true do s = s .. s end')).toMatch(/^-ERR not enough memory/);

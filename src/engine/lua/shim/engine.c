@@ -310,7 +310,8 @@ static int proceed(int arguments) {
   }
   leave(status);
   end_reply();
-  if (status == LUA_ERRMEM) lua_gc(state, LUA_GCCOLLECT, 0);
+  /* A script that caught the memory error also leaves a full heap, in which nothing could be compiled. */
+  if (starved) lua_gc(state, LUA_GCCOLLECT, 0);
   if (status == 0) return DONE;
   return starved ? OUT_OF_MEMORY : FAILED;
 }
