@@ -2,6 +2,7 @@
  * Declares every field of the MemoryCluster spec. A field with the same meaning as in the MemoryDB API uses that API's
  * name in camelCase. The validation rules are in memorycluster-rules.ts, and the status is in memorycluster-status.ts.
  */
+import { ENGINE_VERSIONS } from '#base/engine-version.ts';
 import { backupPods } from './backup-pods.ts';
 import { backupLocation } from './backups.ts';
 import { external } from './external.ts';
@@ -32,9 +33,6 @@ import {
   text,
 } from './schema/schema.ts';
 import type { ValueOf } from './schema/schema.ts';
-
-/** The supported engine versions, oldest first. */
-export const ENGINE_VERSIONS = ['6.2', '7.0', '7.1', '7.2', '7.3'] as const;
 
 const TIME = '([01][0-9]|2[0-3]):[0-5][0-9]';
 const DAY_TIME = `(mon|tue|wed|thu|fri|sat|sun):${TIME}`;

@@ -6,6 +6,7 @@ import { infoField } from '#clients/redis/info.ts';
 import type { Client } from './client/client.ts';
 import { historyOf } from './client/history.ts';
 import { orNull, RefusedError } from '#clients/redis/errors.ts';
+import { NEWEST_ENGINE_VERSION } from '#base/engine-version.ts';
 import { CopyError } from './errors.ts';
 
 /** Numbers of calls by command name, in lower case and without a subcommand. */
@@ -81,7 +82,9 @@ async function areWrites(
   const specs = await orNull(reply, ({ code }) => code === 'NOPERM');
   if (specs !== null) return specs.map((spec) => spec?.[2].includes('write') === true);
   const { admittedCommands } = await import('#engine/commands/table.ts');
-  const table = new Map(admittedCommands(true, '7.3').map((spec) => [spec.name, spec]));
+  const table = new Map(
+    admittedCommands(true, NEWEST_ENGINE_VERSION).map((spec) => [spec.name, spec]),
+  );
   return names.map((name) => {
     const [parent, child] = name.toLowerCase().split('|');
     const spec = table.get(parent);

@@ -4,7 +4,8 @@
  */
 import type { CLUSTER_CONDITIONS, ReasonOf } from '#api/conditions/conditions.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
-import { ENGINE_VERSIONS, type MemoryClusterSpec } from '#api/memorycluster.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import { ENGINE_VERSIONS } from '#base/engine-version.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { isBuiltInParameterGroup } from '#api/parameter-group.ts';
 import { desiredUsers, type ObservedAcl } from '#control/topology/settings.ts';

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import { CommandIndex } from '#engine/commands/command-index.ts';
-import { type CommandLevel, engineOf } from '#engine/commands/server/version.ts';
+import { type EngineVersion, engineOf } from '#engine/commands/server/version.ts';
 import { admittedCommands } from '#engine/commands/table.ts';
 import { OPEN_USER, TestHost } from '#node/session/testing/host.ts';
 import { hasServer, type ServerName } from './oracles.ts';
@@ -56,7 +56,7 @@ const OF_VALKEY = [
   ['COMMAND', 'INFO', 'script|show'],
 ];
 
-function hostOf(name: 'redis' | 'valkey', level: CommandLevel): TestHost {
+function hostOf(name: 'redis' | 'valkey', level: EngineVersion): TestHost {
   const host = new TestHost([OPEN_USER], new CommandIndex(admittedCommands(false, level)));
   host.engine = engineOf(name, level);
   host.clusterMode = false;
@@ -68,7 +68,7 @@ function withoutSha1(reply: string): string {
   return reply.replace(/ script: [0-9a-f]{40},/, ' script:');
 }
 
-const CASES: readonly (readonly [ServerName, CommandLevel, string[][]])[] = [
+const CASES: readonly (readonly [ServerName, EngineVersion, string[][]])[] = [
   ['valkey-9.1', '7.3', [...COMMON, ...OF_VALKEY]],
   ['redis-8.8', '7.3', COMMON],
   ['redis-7.2', '7.2', [...COMMON, ...OF_VALKEY]],

@@ -15,6 +15,7 @@ import { latin1 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { loadableBytes } from '#protocol/config/budget.ts';
 import { fitsBackfill } from '#storage/keyspace/index-catalog.ts';
+import { isAtLeast } from '#base/engine-version.ts';
 import { BackupJobError } from './errors.ts';
 import { clientsOf } from './members.ts';
 import { Progress, type Reporter } from './progress.ts';
@@ -25,7 +26,7 @@ import { SnapshotDelivery } from './snapshot-delivery.ts';
 export async function checkRestore(task: CheckTask, store: Store, emit: Reporter): Promise<void> {
   const content = await openContent(store, task);
   refuseUnfit(task, task.shards, content);
-  if (task.engineVersion !== '7.3') refuseLaterLibraries(content);
+  if (!isAtLeast(task.engineVersion, '7.3')) refuseLaterLibraries(content);
   emit({ type: 'checked' });
 }
 
@@ -98,7 +99,7 @@ export function refuseUnfit(
 /** Rejects a function library that cannot run below engine version 7.3. */
 export function refuseLaterLibraries({ heads, engineVersion }: Content): void {
   // The libraries of an earlier engine version behave as they did in the original cluster.
-  if (engineVersion !== null && engineVersion !== '7.3') return;
+  if (engineVersion !== null && !isAtLeast(engineVersion, '7.3')) return;
   for (const { name, source } of heads.flatMap(({ libraries }) => [...libraries.values()])) {
     const global = findLaterGlobal(latin1(source));
     if (global === null) continue;

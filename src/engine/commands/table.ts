@@ -1,6 +1,7 @@
 /**
  * The list of all commands, which command-index.ts indexes. To add a command, create its file and add it to this list.
  */
+import { type EngineVersion, isAtLeast } from '#base/engine-version.ts';
 import { bitcount } from './bitmap/bitcount.ts';
 import { bitfield } from './bitmap/bitfield.ts';
 import { bitfieldRo } from './bitmap/bitfield-ro.ts';
@@ -120,7 +121,6 @@ import { role } from './server/role.ts';
 import { bgrewriteaof, bgsave, save } from './server/saving.ts';
 import { slowlog } from './server/slowlog.ts';
 import { time } from './server/time.ts';
-import type { CommandLevel } from './server/version.ts';
 import { sdiff, sdiffstore, sinter, sinterstore, sunion, sunionstore } from './set/combine.ts';
 import { sadd } from './set/sadd.ts';
 import { scard } from './set/scard.ts';
@@ -460,13 +460,15 @@ export const COMMANDS: readonly CommandSpec[] = [
 
 /**
  * Returns the commands that a member accepts. Test-only commands are included only if `testing` is true, and commands
- * added after 7.2 only at level 7.3.
+ * added after 7.2 only from level 7.3.
  */
 export function admittedCommands(
   testing: boolean,
-  level: CommandLevel = '7.2',
+  level: EngineVersion = '7.2',
 ): readonly CommandSpec[] {
-  const later = new Map(level === '7.3' ? POST_7_2_COMMANDS.map((spec) => [spec.name, spec]) : []);
+  const later = new Map(
+    isAtLeast(level, '7.3') ? POST_7_2_COMMANDS.map((spec) => [spec.name, spec]) : [],
+  );
   const known = COMMANDS.filter(({ name, forTests }) => {
     return !later.has(name) && (testing || forTests !== true);
   });

@@ -1,6 +1,6 @@
 /** Serves DescribeEngineVersions, and maps engine versions to parameter group families. */
 import type * as aws from '@aws-sdk/client-memorydb';
-import { ENGINE_VERSIONS } from '#api/memorycluster.ts';
+import { ENGINE_VERSIONS } from '#base/engine-version.ts';
 import type { Family } from '#api/parameter-group.ts';
 import { invalidValue } from '#gateway/protocol/fault.ts';
 import { page } from '#gateway/protocol/paging.ts';

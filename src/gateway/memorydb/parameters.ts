@@ -1,6 +1,6 @@
 /** Lists the parameters that a parameter group can set through the AWS API, and checks their values. */
 import type { Parameter } from '@aws-sdk/client-memorydb';
-import { ENGINE_VERSIONS } from '#api/memorycluster.ts';
+import { ENGINE_VERSIONS } from '#base/engine-version.ts';
 import { invalidValue } from '#gateway/protocol/fault.ts';
 import { optionName } from '#protocol/config/arguments.ts';
 import { optionRow } from '#protocol/config/options.ts';

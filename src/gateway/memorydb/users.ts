@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import type * as aws from '@aws-sdk/client-memorydb';
 import { OPEN_ACCESS } from '#api/acl.ts';
 import { API_VERSION, type User } from '#api/kinds.ts';
-import { ENGINE_VERSIONS } from '#api/memorycluster.ts';
+import { ENGINE_VERSIONS } from '#base/engine-version.ts';
 import { ANNOTATIONS, MANAGED_BY_GATEWAY } from '#api/names.ts';
 import { describeErrors, parseManifest } from '#api/schema/parse.ts';
 import { invalidCombination, invalidValue } from '#gateway/protocol/fault.ts';

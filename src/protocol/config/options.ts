@@ -6,6 +6,7 @@
  * An option with scope `cluster` is also a parameter, which users set for all members in `spec.parameters`. It has the
  * name and default of Amazon MemoryDB's parameter, if there is one.
  */
+import { ENGINE_VERSIONS } from '#base/engine-version.ts';
 import { LIMITS } from './limits.ts';
 import { bytesOption, choiceOption, numberOption, textOption } from './option.ts';
 import type { OptionRow } from './option.ts';
@@ -135,10 +136,10 @@ const ENGINE = {
     description: 'The name that INFO and HELLO report.',
   }),
   engineVersion: choiceOption({
-    of: ['6.2', '7.0', '7.1', '7.2', '7.3'],
+    of: ENGINE_VERSIONS,
     default: '7.2',
     description:
-      'Redis version that INFO and HELLO report. 7.3 adds hash field expiry and other commands of later versions.',
+      'Redis version that INFO and HELLO report. 7.3 adds hash field expiry and other commands of later versions. 8.0 stores unusable vectors instead of refusing them.',
   }),
   clusterMode: choiceOption({
     of: ['yes', 'no'],

@@ -5,6 +5,7 @@ import { CommandIndex } from '#engine/commands/command-index.ts';
 import { admittedCommands } from '#engine/commands/table.ts';
 import { DATABASE_COUNT } from '#storage/keyspace/databases.ts';
 import type { Finding } from '#protocol/replicator/status.ts';
+import { isAtLeast, NEWEST_ENGINE_VERSION } from '#base/engine-version.ts';
 import { commonSlots, type Slots, type SourceShard } from './discovery.ts';
 
 export interface InspectedShard extends SourceShard {
@@ -165,8 +166,10 @@ function* checkCommands(
   shards: readonly InspectedShard[],
   { engineVersion }: PreflightTarget,
 ): Generator<Finding> {
-  const newest = new CommandIndex(admittedCommands(false, '7.3'));
-  const available = engineVersion === '7.3' ? newest : new CommandIndex(admittedCommands(false));
+  const newest = new CommandIndex(admittedCommands(false, NEWEST_ENGINE_VERSION));
+  const available = isAtLeast(engineVersion, '7.3')
+    ? newest
+    : new CommandIndex(admittedCommands(false));
   const missing = shards
     .flatMap(({ commands }) => commands)
     .filter(

@@ -8,6 +8,7 @@ import { type CommandEntry, CommandIndex } from '#engine/commands/command-index.
 import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
 import { admittedCommands } from '#engine/commands/table.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
+import { NEWEST_ENGINE_VERSION } from '#base/engine-version.ts';
 import { CommandParser, INCOMPLETE } from './command-parser.ts';
 import type { Slots } from './discovery.ts';
 import { invalidStream, sourceResharded, unsupportedCommand } from './stops.ts';
@@ -22,7 +23,7 @@ export interface CommandSink {
   add(route: number, database: number, bytes: Uint8Array, start: number, end: number): void;
 }
 
-const COMMANDS = new CommandIndex(admittedCommands(false, '7.3'));
+const COMMANDS = new CommandIndex(admittedCommands(false, NEWEST_ENGINE_VERSION));
 const KEYS = new KeyPositions();
 const WITHOUT_DATA = new Set(['PING', 'REPLCONF', 'PUBLISH', 'SPUBLISH', 'SCRIPT']);
 const SLOT_MIGRATION = new Set(['RESTORE-ASKING', 'CLUSTER', 'TRIMSLOTS']);

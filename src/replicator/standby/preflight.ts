@@ -6,6 +6,7 @@ import type { Coverage } from '#backup/timeline/windows.ts';
 import type { ReplicatorConfig } from '#protocol/replicator/config.ts';
 import type { Finding } from '#protocol/replicator/status.ts';
 import type { InitialCopy } from '#replicator/target/seeding.ts';
+import { isAtLeast } from '#base/engine-version.ts';
 import { archiveFault } from './errors.ts';
 import { basePositions, newestCoverage } from './locate.ts';
 import { encodePositions } from './position.ts';
@@ -36,7 +37,7 @@ export async function openNewestBase(
     nowMs: Date.now(),
   });
   refuseUnfit(config, config.cluster.shards, content);
-  if (config.engineVersion !== '7.3') refuseLaterLibraries(content);
+  if (!isAtLeast(config.engineVersion, '7.3')) refuseLaterLibraries(content);
   return {
     content,
     slots: base.manifest.parts.map(({ slots }) => slots),

@@ -10,6 +10,7 @@ import { initialRecords } from '#storage/following/records.ts';
 import { FOLLOWING_LEVEL, type Positions } from '#storage/following/state.ts';
 import { type LibraryMap, NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
 import type { ReplicatorConfig } from '#protocol/replicator/config.ts';
+import { isAtLeast } from '#base/engine-version.ts';
 import { StopFollowing } from './stop.ts';
 
 export interface InitialCopy {
@@ -32,7 +33,7 @@ export async function uploadCopy(
       `change the source and create the cluster again, because Holdfast cannot store ${content.leftOut.join('; ')}`,
     );
   }
-  if (config.engineVersion !== '7.3') refuseLaterLibraries(content);
+  if (!isAtLeast(config.engineVersion, '7.3')) refuseLaterLibraries(content);
   return await uploadContent(config, content, progress, (shard) => ({
     following: initialRecords(config.epoch, positions),
     formatLevel: Math.max(FOLLOWING_LEVEL, ...content.heads.map((head) => head.formatLevel)),

@@ -121,6 +121,8 @@ spec:
                     - "7.1"
                     - "7.2"
                     - "7.3"
+                    - "7.4"
+                    - "8.0"
                   default: "7.2"
                 parameterGroupName:
                   description: The ParameterGroup in the same namespace whose parameters apply. spec.parameters overrides them.

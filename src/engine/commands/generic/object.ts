@@ -1,7 +1,7 @@
 /** Implements OBJECT, which reports a key's encoding, access statistics and reference count. */
 import { genericCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { helpOf } from '#engine/commands/help.ts';
-import { hasFieldExpiryCommands } from '#engine/commands/server/version.ts';
+import { isAtLeast } from '#base/engine-version.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { parseInt64 } from '#protocol/resp/number.ts';
@@ -28,7 +28,7 @@ function runEncoding(context: CommandContext): void {
   // Without HPEXPIRETIME, nothing else reveals the field expiry of a hash that is too large for DUMP.
   const isMarked =
     name === 'hashtable' &&
-    !hasFieldExpiryCommands(node.engine) &&
+    !isAtLeast(node.engine.version, '7.3') &&
     keyspace.peek(args.bytes, args.start(2), args.end(2)) === 'hash' &&
     keyspace.hashes.fieldsExpire;
   reply.bulkLatin1(isMarked ? 'hashtableex' : name);

@@ -1,5 +1,6 @@
 /** Refuses hash values that a search index would read as malformed vectors. */
 import type { CommandContext } from '#engine/commands/spec.ts';
+import { refusesUnusableVectors } from '#engine/commands/search/vector-checks.ts';
 
 const FLOAT_BYTES = 4;
 
@@ -29,10 +30,7 @@ function refusalOf({ given, node }: CommandContext, first: number): string | nul
 
 /** Checks the field-value pairs from argument `first` on. Returns false after writing an error. */
 export function hasValidVectors(context: CommandContext, first: number): boolean {
-  const { keyspace, session } = context;
-  // A followed source has already accepted the value.
-  if (keyspace.indexCatalog.all.size === 0 || session.database !== 0 || keyspace.isReplicating)
-    return true;
+  if (!refusesUnusableVectors(context)) return true;
   const refusal = refusalOf(context, first);
   if (refusal !== null) context.reply.error(refusal);
   return refusal === null;

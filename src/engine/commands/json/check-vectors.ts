@@ -6,6 +6,7 @@ import { readNumbers } from '#storage/json/readers.ts';
 import { COMMA } from '#storage/json/text/scan.ts';
 import type { VectorRule } from '#engine/search/catalog/vector-rules.ts';
 import { isFiniteVector } from '#engine/search/documents/document-reader.ts';
+import { refusesUnusableVectors } from '#engine/commands/search/vector-checks.ts';
 import type { JsonCall } from './call.ts';
 
 /** Returns the length of the vector, 0 if it is missing, or NaN if it is not an array of finite numbers. */
@@ -29,10 +30,8 @@ function countElements(document: JsonDocument | null, { path, uses }: VectorRule
  * @param preview returns the planned document; called at most once
  */
 export function checkVectors(call: JsonCall, keyAt: number, preview: () => JsonDocument): void {
-  const { given, keyspace, node, session } = call.context;
-  // A followed source has already accepted the value.
-  if (keyspace.indexCatalog.all.size === 0 || session.database !== 0 || keyspace.isReplicating)
-    return;
+  if (!refusesUnusableVectors(call.context)) return;
+  const { given, node } = call.context;
   const start = given.start(keyAt);
   const end = given.end(keyAt);
   let planned: JsonDocument | undefined;

@@ -6,7 +6,7 @@
 import type { CommandIndex } from '#engine/commands/command-index.ts';
 import { fragmentationOf } from './fragmentation.ts';
 import type { InfoData } from './info-data.ts';
-import { MODULES } from './module.ts';
+import { MODULES, moduleVersionOf } from './module.ts';
 
 type Fields = readonly (readonly [string, string | number])[];
 
@@ -354,7 +354,8 @@ export const SECTIONS: Readonly<Record<string, Section>> = {
   modules: {
     title: 'Modules',
     byDefault: true,
-    fields: () => MODULES.map(({ name, version }) => ['module', `name=${name},ver=${version}`]),
+    fields: ({ engine }) =>
+      MODULES.map(({ name }) => ['module', `name=${name},ver=${moduleVersionOf(engine)}`]),
   },
   commandstats: { title: 'Commandstats', byDefault: false, fields: commandStatistics },
   errorstats: { title: 'Errorstats', byDefault: true, fields: errorStatistics },

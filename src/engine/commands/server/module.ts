@@ -1,22 +1,29 @@
 /** Implements MODULE LIST, which tools send to detect features. Holdfast cannot load modules. */
 import { serverCommand } from '#engine/commands/define.ts';
 import { helpOf } from '#engine/commands/help.ts';
-import type { ReplyWriter } from '#protocol/resp/reply.ts';
+import { isAtLeast } from '#base/engine-version.ts';
+import type { CommandContext } from '#engine/commands/spec.ts';
+import type { EngineIdentity } from './version.ts';
 
-/** The Redis modules whose commands are built in. Clients enable features by this version, 2.8.10. */
+/** The Redis modules whose commands are built in. */
 export const MODULES = [
-  { name: 'ReJSON', version: 20_810, group: 'json' },
-  { name: 'search', version: 20_810, group: 'search' },
+  { name: 'ReJSON', group: 'json' },
+  { name: 'search', group: 'search' },
 ] as const;
 
-function writeModules(reply: ReplyWriter): void {
+/** Clients enable features by this number. From Redis 8 on, the modules have the version of the server. */
+export function moduleVersionOf({ version }: EngineIdentity): number {
+  return isAtLeast(version, '8.0') ? 80_000 : 20_810;
+}
+
+function writeModules({ node, reply }: CommandContext): void {
   reply.array(MODULES.length);
-  for (const { name, version } of MODULES) {
+  for (const { name } of MODULES) {
     reply.map(2);
     reply.bulkText('name');
     reply.bulkText(name);
     reply.bulkText('ver');
-    reply.integer(version);
+    reply.integer(moduleVersionOf(node.engine));
   }
 }
 
@@ -29,7 +36,7 @@ const list = serverCommand({
   flags: ['admin', 'noscript'],
   categories: ['admin', 'dangerous'],
   tips: ['nondeterministic_output_order'],
-  run: ({ reply }) => writeModules(reply),
+  run: writeModules,
 });
 
 const help = helpOf({

@@ -12,7 +12,7 @@ import type { NodePort } from '#engine/commands/node-port.ts';
 import { ServerSettings } from '#engine/commands/server/settings.ts';
 import type { SessionPort } from '#engine/commands/session-port.ts';
 import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
-import { type CommandLevel, engineOf } from '#engine/commands/server/version.ts';
+import { type EngineVersion, engineOf } from '#engine/commands/server/version.ts';
 import { admittedCommands, COMMANDS } from '#engine/commands/table.ts';
 import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
@@ -51,7 +51,7 @@ export class Engine {
   readonly #keys = new KeyPositions();
   readonly #settings: ServerSettings;
 
-  constructor(hashSeed: readonly [number, number] = [1, 2], level?: CommandLevel) {
+  constructor(hashSeed: readonly [number, number] = [1, 2], level?: EngineVersion) {
     this.#index = level === undefined ? INDEX : new CommandIndex(admittedCommands(true, level));
     this.keyspace = new Keyspace({ hashSeed });
     this.#settings = new ServerSettings(this.keyspace.limits);

@@ -10,6 +10,7 @@ import type { ClientState } from '#node/session/connection/client-state.ts';
 import type { Router, ShardState, Shortage } from '#node/session/host.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
+import { isAtLeast } from '#base/engine-version.ts';
 import { whyDenied } from './rejections.ts';
 import {
   checkCommand,
@@ -127,9 +128,9 @@ export class ScriptAdmission {
   }
 }
 
-/** Whether the cluster has engine version 7.3, in which scripts have the features of later releases. */
+/** Whether the cluster has engine version 7.3 or later, in which scripts have the features of later releases. */
 export function isAfter72({ version }: EngineIdentity): boolean {
-  return version.startsWith('7.3.');
+  return isAtLeast(version, '7.3');
 }
 
 /** Whether the command is XREAD or XREADGROUP with the option BLOCK, which Redis 7.2 refuses in scripts. */

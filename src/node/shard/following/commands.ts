@@ -21,6 +21,7 @@ import { errorCode } from '#node/session/checks.ts';
 import { PREFETCH_EVERY, prefetchKeys } from '#node/session/prefetch.ts';
 import { ReplicationSession } from '#node/session/replication-session.ts';
 import type { FollowingHost } from '#node/shard/clients/serving-view.ts';
+import { NEWEST_ENGINE_VERSION } from '#base/engine-version.ts';
 import { withOptionsFirst } from './field-options.ts';
 import { checkGrowth, writeTooLarge } from './limits.ts';
 
@@ -31,7 +32,7 @@ const SHOWN_KEYS = 3;
 
 export class ReplicatedCommands {
   readonly #host: FollowingHost;
-  readonly #table = new CommandIndex(admittedCommands(false, '7.3'));
+  readonly #table = new CommandIndex(admittedCommands(false, NEWEST_ENGINE_VERSION));
   readonly #session: ReplicationSession;
   readonly #reply = new ReplyWriter();
   readonly #keys = new KeyPositions();

@@ -5,7 +5,7 @@
  * class that conflicts with adopted volumes, which are kept as they are. Pure.
  */
 import type { CLUSTER_CONDITIONS, ReasonOf } from '#api/conditions/conditions.ts';
-import { ENGINE_VERSIONS } from '#api/memorycluster.ts';
+import { ENGINE_VERSIONS } from '#base/engine-version.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { CONTAINERS, LABELS } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
