@@ -20,6 +20,7 @@ const MEMBER = 'node/main';
 const HOT_MODULES = [
   'base',
   'engine/commands',
+  'engine/geo',
   'engine/lua',
   'engine/search',
   'engine/vectors',

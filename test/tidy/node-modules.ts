@@ -11,6 +11,7 @@ export const NODE_MODULES: Record<string, Module> = {
     pure: true,
     may: [
       '#base',
+      '#engine/geo',
       '#engine/lua',
       '#engine/pubsub',
       '#engine/search',
@@ -22,6 +23,7 @@ export const NODE_MODULES: Record<string, Module> = {
       '#storage/rdb',
     ],
   },
+  'src/engine/geo': { pure: true, may: [] },
   'src/engine/lua': { pure: true, may: ['#base', '#protocol/resp'] },
   'src/engine/pubsub': { pure: true, may: ['#base', '#protocol/resp'] },
   'src/engine/search': {

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
-import { distanceBetween } from './distance.ts';
-import { type Position, positionOfScore, scoreOfPosition } from './position-score.ts';
+import { distanceBetween } from '#engine/geo/distance.ts';
+import { type Position, positionOfScore, scoreOfPosition } from '#engine/geo/position-score.ts';
 
 function sicily(): Engine {
   const engine = new Engine();

@@ -6,7 +6,7 @@ import type { CommandContext } from '#engine/commands/spec.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { readPosition } from './position-arguments.ts';
-import { type Position, scoreOfPosition } from './position-score.ts';
+import { type Position, scoreOfPosition } from '#engine/geo/position-score.ts';
 
 const NX = 1;
 const XX = 2;

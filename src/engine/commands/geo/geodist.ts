@@ -3,9 +3,9 @@ import { geoCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { findSortedSet } from '#engine/commands/sorted-set/find-sorted-set.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { distanceBetween } from './distance.ts';
+import { distanceBetween } from '#engine/geo/distance.ts';
 import { findPosition, metersOfUnit, replyDistance, UNIT_ARGUMENT } from './position-arguments.ts';
-import type { Position } from './position-score.ts';
+import type { Position } from '#engine/geo/position-score.ts';
 
 const one: Position = { longitude: 0, latitude: 0 };
 const other: Position = { longitude: 0, latitude: 0 };

@@ -3,7 +3,7 @@ import { geoCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import { findSortedSet } from '#engine/commands/sorted-set/find-sorted-set.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { findPosition, replyPosition } from './position-arguments.ts';
-import type { Position } from './position-score.ts';
+import type { Position } from '#engine/geo/position-score.ts';
 
 const position: Position = { longitude: 0, latitude: 0 };
 

@@ -3,7 +3,12 @@ import { pureToken } from '#engine/commands/define.ts';
 import { findMember } from '#engine/commands/sorted-set/find-sorted-set.ts';
 import type { ArgumentDoc, CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { MAX_LATITUDE, MAX_LONGITUDE, type Position, positionOfScore } from './position-score.ts';
+import {
+  MAX_LATITUDE,
+  MAX_LONGITUDE,
+  type Position,
+  positionOfScore,
+} from '#engine/geo/position-score.ts';
 
 const UNITS = { M: 1, KM: 1000, FT: 0.3048, MI: 1609.34 } as const;
 

@@ -3,7 +3,7 @@
  * adjacent cells that the shape's bounding box may overlap. The cells are in the same order as in Redis, because that
  * order determines an unsorted reply.
  */
-import { type Shape, toDegrees, toLongitude } from './distance.ts';
+import { type Shape, toDegrees, toLongitude } from '#engine/geo/distance.ts';
 import {
   FULL_DEPTH,
   MAX_LATITUDE,
@@ -11,7 +11,7 @@ import {
   scoreOfSteps,
   stepOf,
   stepStart,
-} from './position-score.ts';
+} from '#engine/geo/position-score.ts';
 
 /** Half of the Earth's circumference in Web Mercator, in meters. */
 const HALF_CIRCUMFERENCE = 20037726.37;

@@ -3,7 +3,7 @@
  */
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import type { Shape } from './distance.ts';
+import type { Shape } from '#engine/geo/distance.ts';
 import { findPosition, metersOfUnit, readPosition } from './position-arguments.ts';
 
 /** Describes the syntax of one geo search command. */

@@ -9,9 +9,9 @@ import { findSortedSet } from '#engine/commands/sorted-set/find-sorted-set.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import type { KeyEvent } from '#storage/keyspace/key-events.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { distanceWithin } from './distance.ts';
+import { distanceWithin } from '#engine/geo/distance.ts';
 import { replyDistance, replyPosition } from './position-arguments.ts';
-import { type Position, positionOfScore } from './position-score.ts';
+import { type Position, positionOfScore } from '#engine/geo/position-score.ts';
 import { SearchCells } from './search-cells.ts';
 import { type SearchForm, SearchOptions } from './search-options.ts';
 
