@@ -67,15 +67,16 @@ const NATIVE_MODULE = 'node/io/native/io.node';
 export const INCLUDED_PACKAGE = '@dot-i/k8s-operator';
 
 /**
- * The build copies the few validators that a member uses into its program. Loading the whole package costs every member
- * about 2.5 MiB of memory.
+ * The build copies the parts of these packages that a member uses into its program. Loading them as modules costs every
+ * member several MiB of memory.
  */
-const MEMBER_PACKAGE = 'valibot';
+const MEMBER_PACKAGES = ['valibot', '@orama/stemmers'];
 
 /** The licenses of the packages whose code is in dist/, by their path there. */
 const LICENSES = {
   'operator/k8s-operator.LICENSE': `${INCLUDED_PACKAGE}/LICENSE`,
-  'node/valibot.LICENSE': `${MEMBER_PACKAGE}/LICENSE.md`,
+  'node/valibot.LICENSE': 'valibot/LICENSE.md',
+  'node/stemmers.LICENSE': '@orama/stemmers/LICENSE.md',
 };
 
 /** The package.json of dist/, which resolves `#node/main.ts` to the same program as in the sources. */
@@ -147,21 +148,22 @@ const assets = (wasm: WasmNeed): Plugin => ({
 
 /** Returns the builds that write all programs into `dir`. They must run in this order. */
 export function buildsInto(dir: string, wasm: WasmNeed = 'required'): BuildOptions[] {
-  const of = (names: readonly string[], included: string): BuildOptions => ({
+  const of = (names: readonly string[], included: readonly string[]): BuildOptions => ({
     input: Object.fromEntries(names.map((name) => [name, `src/${name}.ts`])),
     cwd: import.meta.dirname,
     platform: 'node',
     checks: { bundlerTimings: false },
-    external: (id) => /^[^.#/]/.test(id) && id !== included,
+    external: (id) =>
+      /^[^.#/]/.test(id) && !included.some((name) => `${id}/`.startsWith(`${name}/`)),
   });
   return [
     {
-      ...of(PROGRAMS, INCLUDED_PACKAGE),
+      ...of(PROGRAMS, [INCLUDED_PACKAGE]),
       output: { dir, cleanDir: true, chunkFileNames: 'shared/[name].js', comments: false },
       plugins: [plainFields, narrowText, assets(wasm)],
     },
     {
-      ...of([MEMBER], MEMBER_PACKAGE),
+      ...of([MEMBER], MEMBER_PACKAGES),
       output: { dir, comments: false },
       plugins: [requireModules(HOT_MODULES), plainFields, constantFunctions, narrowText],
     },

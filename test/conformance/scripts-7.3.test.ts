@@ -2,7 +2,8 @@
 import { createHash } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import { CommandIndex } from '#engine/commands/command-index.ts';
-import { type EngineVersion, engineOf } from '#engine/commands/server/version.ts';
+import type { EngineVersion } from '#base/engine-version.ts';
+import { engineOf } from '#engine/commands/server/version.ts';
 import { admittedCommands } from '#engine/commands/table.ts';
 import { OPEN_USER, TestHost } from '#node/session/testing/host.ts';
 import { hasServer, type ServerName } from './oracles.ts';

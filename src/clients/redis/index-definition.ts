@@ -21,7 +21,7 @@ export interface Definition {
 const FLAGS =
   'NOSTEM CASESENSITIVE WITHSUFFIXTRIE INDEXEMPTY INDEXMISSING SORTABLE UNF NOINDEX'.split(' ');
 const OPTIONS: ReadonlyMap<string, string> = new Map([
-  ...'SEPARATOR WEIGHT ALGORITHM DIM DISTANCE_METRIC M EF_CONSTRUCTION EF_RUNTIME EPSILON'
+  ...'SEPARATOR WEIGHT PHONETIC COORD_SYSTEM ALGORITHM DIM DISTANCE_METRIC M EF_CONSTRUCTION EF_RUNTIME EPSILON'
     .split(' ')
     .map((name) => [name, name] as const),
   ['NAME', 'ALGORITHM'],
@@ -34,6 +34,7 @@ const INDEX_OPTIONS = [
   ['filter', 'FILTER', ''],
   ['default_language', 'LANGUAGE', 'english'],
   ['language_field', 'LANGUAGE_FIELD', '__language'],
+  ['default_score', 'SCORE', '1'],
   ['score_field', 'SCORE_FIELD', '__score'],
   ['payload_field', 'PAYLOAD_FIELD', '__payload'],
 ] as const;
@@ -112,7 +113,11 @@ function fieldOf(reply: Value): Field {
 /** Returns the arguments of FT.CREATE that follow the name. */
 export function createArguments({ options, fields }: Definition): string[] {
   const schema = fields.flatMap((field) => {
-    const words = [...field.options].filter(([name]) => name !== 'ALGORITHM').flat();
+    // The coordinate system has no keyword.
+    const words = [...field.options]
+      .filter(([name]) => name !== 'ALGORITHM')
+      .flat()
+      .filter((word) => word !== 'COORD_SYSTEM');
     const vector =
       field.type === 'VECTOR' ? [field.options.get('ALGORITHM') ?? '', String(words.length)] : [];
     return [field.identifier, 'AS', field.name, field.type, ...vector, ...words, ...field.flags];

@@ -1,6 +1,8 @@
 /** Computes distances on Earth in meters with the haversine formula on a sphere, as Redis does. */
 import type { Position } from './position-score.ts';
 
+export const METERS_PER_UNIT = { M: 1, KM: 1000, FT: 0.3048, MI: 1609.34 } as const;
+
 const RADIUS = 6372797.560856;
 const DEGREE = Math.PI / 180;
 /** A factor slightly above 1 that allows for rounding errors. */

@@ -44,6 +44,15 @@ export class ArgumentReader {
     throw invalid(option, this.string(option), keywords.join(' or '));
   }
 
+  /** Like {@link oneOf}, for objects with uppercase names. */
+  named<Choice extends { readonly name: string }>(
+    option: string,
+    choices: readonly Choice[],
+  ): Choice {
+    const names = choices.map(({ name }) => name);
+    return choices[names.indexOf(this.oneOf(option, names))];
+  }
+
   integer(option: string, min: number, max: number): number {
     const given = this.string(option);
     const value = /^-?\d{1,19}$/.test(given) ? Number(given) : Number.NaN;

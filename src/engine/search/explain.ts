@@ -41,6 +41,12 @@ function labelOf(node: QueryNode): string {
       return '<WILDCARD>';
     case 'and':
       return 'INTERSECT';
+    case 'near':
+      return `INTERSECT SLOP ${node.slop === Infinity ? -1 : node.slop}${node.isInOrder ? ' INORDER' : ''}`;
+    case 'radius':
+      return `GEO ${nameOf(node.field)} {${node.center.longitude},${node.center.latitude} --> ${formatNumber(node.meters)} m}`;
+    case 'shape':
+      return `GEOSHAPE {${nameOf(node.field)} ${node.relation}}`;
     case 'or':
       return 'UNION';
     case 'not':
@@ -53,7 +59,7 @@ function labelOf(node: QueryNode): string {
     case 'keys':
       return `INKEYS ${node.keys.length}`;
     case 'word':
-      return `${nameOf(node.field)}:${node.isStemmed ? '+' : ''}${shown(node.text)}`;
+      return `${nameOf(node.field)}:${node.reduce === null ? '' : '+'}${shown(node.text)}`;
     case 'phrase':
       return `${nameOf(node.field)}:EXACT{${node.words.map(shown).join(' ')}}`;
     case 'tags':

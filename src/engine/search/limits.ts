@@ -74,6 +74,26 @@ export class MemoryBudget {
   }
 }
 
+/** Counts what one structure reserves from a budget, so that it can be released at once. */
+export class MemoryShare {
+  readonly #budget: MemoryBudget;
+  #bytes = 0;
+
+  constructor(budget: MemoryBudget) {
+    this.#budget = budget;
+  }
+
+  reserve(bytes: number): void {
+    this.#bytes += bytes;
+    this.#budget.reserve(bytes);
+  }
+
+  releaseAll(): void {
+    this.#budget.release(this.#bytes);
+    this.#bytes = 0;
+  }
+}
+
 export function resultTooLarge(): SearchError {
   return new SearchError(
     'ERR search result is too large; request fewer rows, groups or fields, or a lower offset',

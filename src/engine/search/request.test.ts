@@ -62,7 +62,7 @@ test.each([
   ['needs 8', '*=>[KNN 1 @v $two]', ''],
   ['levels of nesting', '('.repeat(10_000), ''],
   ['more than 8192 terms', 'x '.repeat(10_000), ''],
-  ['unsupported argument', '*', 'HIGHLIGHT'],
+  ['unsupported argument', '*', 'EXPLAINSCORE'],
   ['not loaded nor in schema', '*', 'SORTBY extra'],
 ])('FT.SEARCH reports: %s', (message, query, options) => {
   expect(() => shared.search(query, options, ...PARAMS)).toThrow(message);

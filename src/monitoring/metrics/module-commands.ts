@@ -5,6 +5,12 @@ export const MODULE_COMMAND_METRICS: readonly (readonly [name: string, pattern: 
     'JsonBasedSetCmds',
     'json.(.*append|arr(insert|pop|trim)|clear|del|forget|merge|m?set|num.*|toggle)',
   ],
-  ['SearchBasedGetCmds', 'ft.(_.*|aggregate|explain.*|info|profile|search|tagvals)'],
-  ['SearchBasedSetCmds', 'ft.(alias.*|alter|create|dropindex)'],
+  [
+    'SearchBasedGetCmds',
+    'ft.(_.*|aggregate|config|cursor|.*dump|explain.*|m?get|info|profile|search|spellcheck|sug(get|len)|tagvals)',
+  ],
+  [
+    'SearchBasedSetCmds',
+    'ft.(alias.*|alter|create|del|dict(add|del)|dropindex|sug(add|del)|synupdate)',
+  ],
 ];

@@ -107,6 +107,10 @@ export class MemberSearchHost implements SearchHost {
     return this.#serving.formatLevel >= CATALOG_LEVEL && this.#serving.gate.allows('indexCatalog');
   }
 
+  get formatLevel(): number {
+    return this.#serving.formatLevel;
+  }
+
   get newestBatch(): number {
     return this.#serving.newestBatch;
   }

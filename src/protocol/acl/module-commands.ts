@@ -7,13 +7,28 @@ ft.aliasadd 3 write,slow,search
 ft.aliasdel 2 write,slow,search
 ft.aliasupdate 3 write,slow,search
 ft.alter -6 write,slow,search
+ft.config -3 read,slow,search
 ft.create -3 write,slow,search
+ft.cursor -4 read,slow,search
+ft.del -3 write,slow,search w:2
+ft.dictadd -3 write,slow,search
+ft.dictdel -3 write,slow,search
+ft.dictdump 2 read,slow,search
 ft.dropindex -2 write,slow,search
 ft.explain -3 read,slow,search
 ft.explaincli -3 read,slow,search
+ft.get 3 read,slow,search
 ft.info 2 read,slow,search
+ft.mget -3 read,slow,search
 ft.profile -5 read,slow,search
 ft.search -3 read,slow,search
+ft.spellcheck -3 read,slow,search
+ft.sugadd -4 write,slow,search rw:1
+ft.sugdel 3 write,slow,search w:1
+ft.sugget -3 read,slow,search r:1
+ft.suglen 2 read,slow,search r:1
+ft.syndump 2 read,slow,search
+ft.synupdate -4 write,slow,search
 ft.tagvals 3 read,slow,search
 json.arrappend -4 write,slow,json rw:1
 json.arrindex -4 read,slow,json r:1

@@ -2,6 +2,7 @@
 import { pureToken } from '#engine/commands/define.ts';
 import { findMember } from '#engine/commands/sorted-set/find-sorted-set.ts';
 import type { ArgumentDoc, CommandContext } from '#engine/commands/spec.ts';
+import { METERS_PER_UNIT } from '#engine/geo/distance.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import {
   MAX_LATITUDE,
@@ -9,8 +10,6 @@ import {
   type Position,
   positionOfScore,
 } from '#engine/geo/position-score.ts';
-
-const UNITS = { M: 1, KM: 1000, FT: 0.3048, MI: 1609.34 } as const;
 
 /** The unit argument, for COMMAND DOCS. */
 export const UNIT_ARGUMENT: ArgumentDoc = {
@@ -22,7 +21,7 @@ export const UNIT_ARGUMENT: ArgumentDoc = {
 /** Returns the meters per unit for the unit in argument `i`. Writes an error and returns 0 if the unit is unknown. */
 export function metersOfUnit({ args, reply }: CommandContext, i: number): number {
   for (const unit of ['M', 'KM', 'FT', 'MI'] as const) {
-    if (args.equalsIgnoreCase(i, unit)) return UNITS[unit];
+    if (args.equalsIgnoreCase(i, unit)) return METERS_PER_UNIT[unit];
   }
   reply.error(ERRORS.geoUnit);
   return 0;

@@ -2,7 +2,7 @@
 import { KEY_READ, KEY_READ_WRITE } from '#protocol/acl/selector.ts';
 import { stringOf } from '#engine/search/argument.ts';
 import { ArgumentReader } from '#engine/search/argument-reader.ts';
-import { parseSchema } from '#engine/search/schema/parse.ts';
+import { formatLevelOf, parseSchema } from '#engine/search/schema/parse.ts';
 import {
   CHANGES_CATALOG,
   changeCatalog,
@@ -14,11 +14,15 @@ import {
 
 const BY_SHARDS = 'O(N), N = shards; existing keys are indexed in the background';
 
-/** A vector field makes writes of other values fail, so defining one needs write access to the keys. */
-function requireAccessToDefine(call: SearchCall, args: readonly string[]): void {
+/**
+ * A vector field makes writes of other values fail, so defining one needs write access to the keys. Returns the
+ * definition's format level.
+ */
+function checkDefinition(call: SearchCall, args: readonly string[]): number {
   const schema = parseSchema(args);
   const hasVector = schema.fields.some(({ type }) => type === 'VECTOR');
   requireAccess(call, schema, hasVector ? KEY_READ_WRITE : KEY_READ);
+  return formatLevelOf(schema);
 }
 
 export const ftCreate = searchCommand({
@@ -26,12 +30,12 @@ export const ftCreate = searchCommand({
   arity: -3,
   summary: 'Creates an index on the hashes or JSON documents of all shards.',
   complexity: BY_SHARDS,
-  flags: [...CHANGES_CATALOG, 'denyoom'],
+  // A transaction can create an index if the cluster has one shard.
+  flags: ['write', 'noscript', 'denyoom'],
   operands: ['index'],
   task: (call) => {
     const [, name, ...args] = call.args.map(stringOf);
-    requireAccessToDefine(call, args);
-    return changeCatalog(call, { kind: 'create', name, args });
+    return changeCatalog(call, { kind: 'create', name, args }, checkDefinition(call, args));
   },
 });
 
@@ -47,8 +51,8 @@ export const ftAlter = searchCommand({
     const reader = new ArgumentReader(call.args, 2);
     if (!reader.accept('SCHEMA') || !reader.accept('ADD')) throw reader.unexpected();
     const args = call.args.slice(4).map(stringOf);
-    requireAccessToDefine(call, [...index.args, ...args]);
-    return changeCatalog(call, { kind: 'addFields', indexId: index.id, args });
+    const level = checkDefinition(call, [...index.args, ...args]);
+    return changeCatalog(call, { kind: 'addFields', indexId: index.id, args }, level);
   },
 });
 

@@ -6,8 +6,10 @@ import { latin1, utf8 } from '#base/bytes.ts';
 import { replyDialect } from '#engine/commands/reply-dialect.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { IndexDefinition } from '#engine/search/catalog/catalog.ts';
+import { type Cursors, MAX_CURSORS } from '#engine/search/cursors.ts';
 import type { IndexStatistics } from '#engine/search/index/search-index.ts';
 import type { Field } from '#engine/search/schema/schema.ts';
+import { ENGLISH } from '#engine/search/text/languages.ts';
 import { indexAt, searchCommand } from './search-command.ts';
 
 type Value = string | number | readonly Value[] | Section;
@@ -34,6 +36,7 @@ export const ftInfo = searchCommand({
       const info = {
         ...definitionOf(index, usesMaps),
         ...positionalTotalsOf(shards),
+        cursor_stats: cursorTotalsOf(call.coordinator.cursors, index.id),
         ...(stopWords !== null && { stopwords_list: stopWords }),
         ...otherTotalsOf(shards),
         key_type: keyType,
@@ -46,11 +49,21 @@ export const ftInfo = searchCommand({
 });
 
 function definitionOf({ name, schema }: IndexDefinition, usesMaps: boolean): Section {
-  const { keyType, prefixes, fields } = schema;
+  const { keyType, prefixes, fields, filter, language, languageField, scoreField, payloadField } =
+    schema;
   return {
     index_name: name,
-    index_options: [],
-    index_definition: { key_type: keyType, prefixes, default_score: '1' },
+    index_options: [...schema.flags],
+    index_definition: {
+      key_type: keyType,
+      prefixes,
+      ...(filter !== null && { filter }),
+      ...(language !== ENGLISH && { default_language: language.name.toLowerCase() }),
+      ...(languageField !== null && { language_field: languageField }),
+      default_score: String(schema.score),
+      ...(scoreField !== null && { score_field: scoreField }),
+      ...(payloadField !== null && { payload_field: payloadField }),
+    },
     attributes: fields.map((field) => {
       const attribute = {
         identifier: field.identifier,
@@ -67,7 +80,12 @@ function definitionOf({ name, schema }: IndexDefinition, usesMaps: boolean): Sec
 
 function optionsOf(field: Field): Section {
   if (field.type === 'TAG') return { SEPARATOR: field.separator };
-  if (field.type === 'TEXT') return { WEIGHT: String(field.weight) };
+  if (field.type === 'TEXT')
+    return {
+      WEIGHT: String(field.weight),
+      ...(field.phonetic !== '' && { PHONETIC: field.phonetic }),
+    };
+  if (field.type === 'GEOSHAPE') return { coord_system: 'FLAT' };
   if (field.type !== 'VECTOR') return {};
   const { algorithm, dimensions, metric, m, efConstruction, efRuntime, epsilon } = field;
   const graph = algorithm === 'HNSW' && {
@@ -76,7 +94,13 @@ function optionsOf(field: Field): Section {
     ef_runtime: efRuntime,
     epsilon: String(epsilon),
   };
-  return { algorithm, data_type: 'FLOAT32', dim: dimensions, distance_metric: metric, ...graph };
+  return {
+    algorithm,
+    data_type: field.elementType.name,
+    dim: dimensions,
+    distance_metric: metric,
+    ...graph,
+  };
 }
 
 function memoryDbFieldOf(field: Field): Section {
@@ -92,7 +116,7 @@ function memoryDbFieldOf(field: Field): Section {
     ...common,
     vector_params: {
       algorithm,
-      data_type: 'FLOAT32',
+      data_type: field.elementType.name,
       dimension: dimensions,
       distance_metric: metric,
     },
@@ -142,7 +166,17 @@ function positionalTotalsOf(shards: readonly IndexStatistics[]): Section {
       gc_numeric_trees_missed: '0',
       gc_blocks_denied: '0',
     },
-    cursor_stats: { global_idle: 0, global_total: 0, index_capacity: 0, index_total: 0 },
+  };
+}
+
+/** Counts the cursors of this member. */
+function cursorTotalsOf(cursors: Cursors, indexId: number): Section {
+  const open = cursors.countOf(null);
+  return {
+    global_idle: open,
+    global_total: open,
+    index_capacity: MAX_CURSORS,
+    index_total: cursors.countOf(indexId),
   };
 }
 

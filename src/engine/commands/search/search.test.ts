@@ -56,7 +56,10 @@ test('a user can neither see nor change an index on other keys, nor delete keys 
 
 test.each([
   ['FT.CREATE x SCHEMA a TAG a TEXT', 'Duplicate field'],
-  ['FT.CREATE x SCHEMA a GEO', 'expected TAG or NUMERIC or TEXT or VECTOR'],
+  ['FT.CREATE x SCHEMA a DATE', 'expected TAG or NUMERIC or TEXT or GEO'],
+  ['FT.CREATE x SCHEMA a GEOSHAPE', 'must be FLAT'],
+  ['FT.CREATE x SKIPINITIALSCAN SCHEMA a TAG', 'unsupported argument'],
+  ['FT.CREATE x FILTER @a+ SCHEMA a TAG', 'Syntax error'],
   ['FT.CREATE x PREFIX 3 a', 'missing value for PREFIX'],
   ['FT.CREATE x ON JSON SCHEMA $[ TAG', 'invalid JSON path'],
   ['FT.CREATE x SCHEMA v VECTOR FLAT 4 DIM 32769 DISTANCE_METRIC L2', 'from 1 to 32768'],

@@ -1,13 +1,13 @@
 /** Implements the stages that need all their input: SORTBY, LIMIT and GROUPBY. Each can start on the shards. */
 import type { Steps } from '#base/steps.ts';
-import { type Budgets, BYTES_PER_UNIT } from '#engine/search/limits.ts';
+import { type Budgets, BYTES_PER_UNIT, MemoryShare } from '#engine/search/limits.ts';
+import type { Rows } from '#engine/search/results/part.ts';
 import { TopRows } from '#engine/search/results/top-rows.ts';
-import { compareValues, identityOf, sizeOf, type Value } from '#engine/search/results/values.ts';
-import { type Accumulator, finishReducer, type Reducer } from './reducers.ts';
+import { compareValues, sizeOf, type Value } from '#engine/search/results/values.ts';
+import { GroupTable } from './group-table.ts';
+import type { States } from './reducer-states.ts';
+import { finishReducer, type Reducer } from './reducers.ts';
 import { emptyRow, FIRST_NAMED_COLUMN, ORDER_COLUMN, type Row } from './row.ts';
-
-/** The approximate heap memory of an empty group or accumulator. */
-const OBJECT_BYTES = 192;
 
 export interface SortStage {
   readonly kind: 'sort';
@@ -23,12 +23,17 @@ export interface GroupStage {
   readonly reducers: readonly Reducer[];
 }
 
+/** Yields the rows of a stage in order, and undefined at the end of a step. */
+export type RowStream = Generator<Row | void, void, void>;
+
 export interface Collector {
+  /** True if no row with this key can be in the result, so that the caller need not load it. */
+  excludesKey?(key: string): boolean;
   add(row: Row): void;
   /** Returns the state of a shard, for {@link merge}. */
-  partial(): Steps<Row[]>;
-  merge(partial: readonly Row[]): Steps<void>;
-  finish(): Steps<Row[]>;
+  partial(): Steps<Rows<Row>>;
+  merge(partial: Rows<Row>): Steps<void>;
+  finish(): RowStream;
 }
 
 export function createCollector(stage: SortStage | GroupStage, budgets: Budgets): Collector {
@@ -47,11 +52,18 @@ class Sorter implements Collector {
   readonly #top: TopRows<Row>;
   readonly #offset: number;
   readonly #budgets: Budgets;
+  /** False for a stage that only counts, because it needs every row. */
+  readonly #limitsByKey: boolean;
 
   constructor({ keys, offset, count }: SortStage, budgets: Budgets) {
     this.#top = new TopRows(offset + count, (a, b) => compareRows(keys, a, b), budgets);
     this.#offset = offset;
     this.#budgets = budgets;
+    this.#limitsByKey = keys.length === 0 && count > 0;
+  }
+
+  excludesKey(key: string): boolean {
+    return this.#limitsByKey && !this.#top.wouldAdmit([key]);
   }
 
   add(row: Row): void {
@@ -62,61 +74,62 @@ class Sorter implements Collector {
     return this.#top.drain();
   }
 
-  *merge(partial: readonly Row[]): Steps<void> {
+  *merge(partial: Rows<Row>): Steps<void> {
     for (const row of partial) {
       this.add(row);
       if (this.#budgets.budget.spend(1)) yield;
     }
   }
 
-  *finish(): Steps<Row[]> {
-    return (yield* this.#top.drain()).slice(this.#offset);
+  *finish(): RowStream {
+    yield* (yield* this.#top.drain()).slice(this.#offset);
   }
-}
-
-interface Group {
-  readonly values: readonly Value[];
-  readonly accumulators: readonly Accumulator[];
 }
 
 class Grouper implements Collector {
   readonly #stage: GroupStage;
   readonly #budgets: Budgets;
-  readonly #initialBytes: number;
-  readonly #groups = new Map<string, Group>();
+  readonly #memory: MemoryShare;
+  readonly #groups: GroupTable;
+  /** By reducer. */
+  readonly #states: readonly States[];
 
   constructor(stage: GroupStage, budgets: Budgets) {
     this.#stage = stage;
     this.#budgets = budgets;
-    this.#initialBytes = budgets.memory.leftBytes;
+    this.#memory = new MemoryShare(budgets.memory);
+    this.#groups = new GroupTable(this.#memory, budgets.budget);
+    this.#states = stage.reducers.map((reducer) => reducer.createStates(this.#memory));
   }
 
   add(row: Row): void {
     const { columns, reducers } = this.#stage;
     for (const values of combinations(columns.map((column) => row[column]))) {
-      const { accumulators } = this.#groupOf(values);
+      const group = this.#groups.numberOf(values);
       for (const [i, reducer] of reducers.entries()) {
-        for (const item of reducer.itemsOf(row)) this.#accumulate(accumulators[i], item);
+        for (const item of reducer.itemsOf(row)) this.#accumulate(i, group, item);
       }
     }
   }
 
-  /** A row consists of lists: the grouped values, and then the items of each reducer. */
-  *partial(): Steps<Row[]> {
-    const rows: Row[] = [];
-    for (const { values, accumulators } of this.#groups.values()) {
-      rows.push([values, ...accumulators.map(({ items }) => items)]);
-      if (this.#budgets.budget.spend(1 + accumulators.length)) yield;
+  /** A row consists of lists: the grouped values, and then the items of each reducer. It can be read once. */
+  // oxlint-disable-next-line require-yield -- The rows are computed while they are read.
+  *partial(): Steps<Rows<Row>> {
+    const [groups, states] = [this.#groups, this.#states];
+    function* rows(): Generator<Row, void, void> {
+      for (let group = 0; group < groups.size; group++)
+        yield [groups.valuesOf(group), ...states.map((one) => one.take(group))];
     }
-    return rows;
+    return { length: groups.size, [Symbol.iterator]: rows };
   }
 
-  *merge(partial: readonly Row[]): Steps<void> {
+  *merge(partial: Rows<Row>): Steps<void> {
     const { budget } = this.#budgets;
-    for (const [values, ...itemLists] of partial as readonly (readonly Value[])[][]) {
-      for (const [i, accumulator] of this.#groupOf(values).accumulators.entries()) {
-        for (const item of itemLists[i]) {
-          this.#accumulate(accumulator, item);
+    for (const [values, ...itemLists] of partial as Rows<readonly (readonly Value[])[]>) {
+      const group = this.#groups.numberOf(values);
+      for (const [i, items] of itemLists.entries()) {
+        for (const item of items) {
+          this.#accumulate(i, group, item);
           if (budget.spend(0)) yield;
         }
       }
@@ -124,41 +137,20 @@ class Grouper implements Collector {
     }
   }
 
-  /** Returns the groups in the order of their values. */
-  *finish(): Steps<Row[]> {
-    const { memory, budget } = this.#budgets;
-    const { columns, reducers } = this.#stage;
-    memory.release(this.#initialBytes - memory.leftBytes);
-    const keys = columns.map((_, i) => ({ column: FIRST_NAMED_COLUMN + i, isDescending: false }));
-    const sorter = new Sorter({ kind: 'sort', keys, offset: 0, count: Infinity }, this.#budgets);
-    for (const [identity, { values, accumulators }] of this.#groups) {
-      const row = [...emptyRow(0, FIRST_NAMED_COLUMN), ...values];
-      for (const [i, reducer] of reducers.entries())
-        row.push(yield* finishReducer(reducer, accumulators[i].items, this.#budgets));
-      this.#groups.delete(identity);
-      sorter.add(row);
-      if (budget.spend(row.length)) yield;
+  /** Yields the groups in the order of their values. Only the next stage decides how many of them stay in memory. */
+  *finish(): RowStream {
+    this.#memory.releaseAll();
+    for (const group of yield* this.#groups.sorted()) {
+      const row = [...emptyRow(0, FIRST_NAMED_COLUMN), ...this.#groups.valuesOf(group)];
+      for (const [i, reducer] of this.#stage.reducers.entries())
+        row.push(yield* finishReducer(reducer, this.#states[i].take(group), this.#budgets));
+      yield row;
     }
-    return yield* sorter.finish();
   }
 
-  #accumulate(accumulator: Accumulator, item: Value): void {
+  #accumulate(reducer: number, group: number, item: Value): void {
     this.#budgets.budget.chargeBounded(sizeOf(item) / BYTES_PER_UNIT);
-    accumulator.add(item, this.#budgets.memory);
-  }
-
-  #groupOf(values: readonly Value[]): Group {
-    const { reducers } = this.#stage;
-    const bytes = sizeOf(values);
-    this.#budgets.budget.chargeBounded(bytes / BYTES_PER_UNIT + reducers.length);
-    const identity = identityOf(values);
-    let group = this.#groups.get(identity);
-    if (group === undefined) {
-      this.#budgets.memory.reserve(bytes + identity.length + OBJECT_BYTES * (1 + reducers.length));
-      group = { values, accumulators: reducers.map((reducer) => reducer.createAccumulator()) };
-      this.#groups.set(identity, group);
-    }
-    return group;
+    this.#states[reducer].add(group, item);
   }
 }
 

@@ -1,7 +1,7 @@
 /** Compiles an APPLY or FILTER expression into a function of a row, by precedence climbing. */
 import { type Argument, stringOf } from '#engine/search/argument.ts';
 import { quoted, SearchError } from '#engine/search/errors.ts';
-import { sizeOf, type Value } from '#engine/search/results/values.ts';
+import { sizeOf, toNumber, type Value } from '#engine/search/results/values.ts';
 import { WORD_PATTERN, withoutEscapes } from '#engine/search/text/analysis.ts';
 import { parseNumber } from '#engine/search/text/numbers.ts';
 import { Scanner } from '#engine/search/text/scanner.ts';
@@ -18,9 +18,12 @@ export interface ExpressionScope {
   readonly parameters: ReadonlyMap<string, Argument>;
   /** Returns the position of a property in a row. Throws if there is none. */
   columnOf(name: string): number;
+  /** Returns the position of the words that the query has matched. Absent if there is no query. */
+  matchedWordsColumn?(): number;
 }
 
 const MAX_EXPRESSION_BYTES = 16_384;
+const MAX_MATCHED_TERMS = 100;
 const MAX_OPERANDS = 512;
 const MAX_OPERAND_BYTES = 1024 * 1024;
 /** The left-associative operators, from the lowest precedence to the highest. */
@@ -128,8 +131,24 @@ class ExpressionParser {
     return constant(stringOf(value));
   }
 
+  /** Parses `(max)` or `()`. */
+  #matchedTerms(): Expression {
+    const scanner = this.#scanner;
+    const column = this.#scope.matchedWordsColumn?.();
+    if (column === undefined) throw scanner.error('matched_terms() needs a query');
+    scanner.expect('(');
+    const max = scanner.sees(')') ? constant(MAX_MATCHED_TERMS) : this.binary(0);
+    scanner.expect(')');
+    const firstWords: Operation = (words, count) =>
+      Array.isArray(words) && words.length > 0
+        ? (words as Value[]).slice(0, toNumber(count) || MAX_MATCHED_TERMS)
+        : null;
+    return call(firstWords, [(row) => row[column], max]);
+  }
+
   #function(name: string): Expression {
     const scanner = this.#scanner;
+    if (name.toLowerCase() === 'matched_terms') return this.#matchedTerms();
     const definition = FUNCTIONS.get(name.toLowerCase());
     if (definition === undefined)
       throw new SearchError(`ERR unknown or unsupported function ${quoted(name)}`);

@@ -1,8 +1,11 @@
 /** Implements the operators and functions of APPLY and FILTER expressions. */
 import { fromLatin1, latin1 } from '#base/bytes.ts';
+import { distanceBetween } from '#engine/geo/distance.ts';
+import { parsePoint, positionOf } from '#engine/search/geo/points.ts';
 import { quoted, SearchError } from '#engine/search/errors.ts';
 import { compareValues, toNumber, toText, type Value } from '#engine/search/results/values.ts';
 import { lowerCase, trim, upperCase } from '#engine/search/text/analysis.ts';
+import { formatTime, parseTime } from './time-formats.ts';
 
 export type Operation = (...operands: Value[]) => Value;
 
@@ -99,6 +102,21 @@ function format(template: Value, ...operands: Value[]): string {
   });
 }
 
+/** Each of the two points is one `longitude,latitude` string or two numbers. The result is in meters. */
+function geodistance(...operands: Value[]): Value {
+  if (operands.includes(null)) return null;
+  const left = [...operands];
+  const [a, b] = [0, 1].map(() => {
+    const first = left.shift() ?? null;
+    const longitude = toNumber(first);
+    return Number.isNaN(longitude)
+      ? parsePoint(toText(first))
+      : positionOf(longitude, toNumber(left.shift() ?? null));
+  });
+  if (a === null || b === null || left.length > 0) return Number.NaN;
+  return Math.round(distanceBetween(a.longitude, a.latitude, b.longitude, b.latitude) * 100) / 100;
+}
+
 function define(
   apply: Operation,
   minArguments = 1,
@@ -145,6 +163,14 @@ export const FUNCTIONS: ReadonlyMap<string, ExpressionFunction> = new Map(
     ),
     split: define(onStrings(split), 1, 3),
     format: define(format, 1, MAX_ARGUMENTS),
+    geodistance: define(geodistance, 2, 4),
+    timefmt: define(
+      (time, template = '%FT%TZ') =>
+        time === null || template === null ? null : formatTime(numberOf(time), toText(template)),
+      1,
+      2,
+    ),
+    parsetime: define(onStrings(parseTime), 2),
     minute: roundDownTo(60),
     hour: roundDownTo(3600),
     day: roundDownTo(DAY_SECONDS),

@@ -10,6 +10,8 @@ import { lowerCase } from '#engine/search/text/analysis.ts';
 import { Pipeline, type ReducerCall } from './pipeline.ts';
 
 const MAX_STAGES = 64;
+const DEFAULT_CURSOR_ROWS = 1000;
+const MAX_IDLE_MS = 300_000;
 /** The maximum number of arguments of GROUPBY and SORTBY, and of reducers in a GROUPBY. */
 const MAX_LIST_LENGTH = 64;
 
@@ -20,11 +22,13 @@ export function parsePipeline(reader: ArgumentReader, schema: IndexSchema): Pipe
   const text = reader.string('the query');
   const options = new CommonOptions();
   const stages: AddStage[] = [];
+  let cursor: Pipeline['cursor'] = null;
   while (!reader.isAtEnd) {
     const stage = readStage(reader);
     if (stage !== null) stages.push(stage);
     else if (reader.accept('ADDSCORES'))
       stages.unshift((pipeline) => pipeline.load('__score', '__score'));
+    else if (reader.accept('WITHCURSOR')) cursor = readCursor(reader);
     else options.read(reader);
     if (stages.length > MAX_STAGES)
       throw new SearchError(`ERR a pipeline can have at most ${MAX_STAGES} stages`);
@@ -32,7 +36,23 @@ export function parsePipeline(reader: ArgumentReader, schema: IndexSchema): Pipe
   const pipeline = new Pipeline(schema, parseQuery(text, schema, options), options);
   for (const addStage of stages) addStage(pipeline);
   pipeline.end();
+  pipeline.cursor = cursor;
   return pipeline;
+}
+
+/** As in RediSearch, 0 selects the default, and a longer idle time is lowered to the maximum. */
+function readCursor(reader: ArgumentReader): Pipeline['cursor'] {
+  let [count, maxIdleMs] = [0, 0];
+  for (;;) {
+    if (reader.accept('COUNT')) count = reader.integer('COUNT', 0, MAX_RESULTS);
+    else if (reader.accept('MAXIDLE'))
+      maxIdleMs = reader.integer('MAXIDLE', 0, Number.MAX_SAFE_INTEGER);
+    else
+      return {
+        count: count || DEFAULT_CURSOR_ROWS,
+        maxIdleMs: Math.min(maxIdleMs || MAX_IDLE_MS, MAX_IDLE_MS),
+      };
+  }
 }
 
 function readStage(reader: ArgumentReader): AddStage | null {
@@ -48,7 +68,7 @@ function readLoad(reader: ArgumentReader): AddStage {
   if (reader.accept('*')) return (pipeline) => pipeline.loadAll();
   const projections = readProjections(reader, 'LOAD');
   return (pipeline) => {
-    for (const [name, identifier] of projections) pipeline.load(name, identifier);
+    for (const [name, identifier] of projections) pipeline.request(name, identifier);
   };
 }
 

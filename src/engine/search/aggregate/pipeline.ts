@@ -1,6 +1,7 @@
 /** Builds the pipeline of FT.AGGREGATE, and resolves property names to columns. */
 import { quoted, SearchError } from '#engine/search/errors.ts';
 import { isDeclared, type Property, resolveProperty } from '#engine/search/execution/match.ts';
+import type { CursorOptions } from '#engine/search/plans/plan.ts';
 import type { CommonOptions } from '#engine/search/query/common-options.ts';
 import { withoutAtSign } from '#engine/search/query/projections.ts';
 import type { Query } from '#engine/search/query/query.ts';
@@ -11,6 +12,8 @@ import { parseReducer } from './reducers.ts';
 import { FIRST_NAMED_COLUMN } from './row.ts';
 
 const MAX_COLUMNS = 1024;
+/** The name of a column that replies omit. */
+export const MATCHED_WORDS = '__matched_terms()';
 
 /** An APPLY, or a FILTER if `column` is null. */
 export interface Transform {
@@ -41,6 +44,13 @@ export class Pipeline {
   readonly columns = new Map<string, number>();
   /** The number of columns before the first GROUPBY. */
   documentWidth = FIRST_NAMED_COLUMN;
+  /** The columns that a stage reads, as opposed to those that only the reply shows. */
+  readonly usedColumns = new Set<number>();
+  /** The names that LOAD has read and that no APPLY has replaced, with their properties. */
+  readonly requested = new Map<string, Property>();
+  /** The column that `matched_terms()` reads; null if no expression calls it. */
+  matchedWordsColumn: number | null = null;
+  cursor: Pick<CursorOptions, 'count' | 'maxIdleMs'> | null = null;
   loadsAll = false;
   isGrouped = false;
   readonly #schema: IndexSchema;
@@ -62,6 +72,13 @@ export class Pipeline {
     this.loads.set(this.#define(name), resolveProperty(identifier, this.#schema, this.query));
   }
 
+  /** Adds a property of a LOAD stage. */
+  request(name: string, identifier: string): void {
+    if (!this.columns.has(name) || this.loads.has(this.columns.get(name) ?? -1))
+      this.requested.set(name, resolveProperty(identifier, this.#schema, this.query));
+    this.load(name, identifier);
+  }
+
   loadAll(): void {
     this.#requireDocuments();
     this.loadsAll = true;
@@ -72,7 +89,9 @@ export class Pipeline {
     const expression = parseExpression(text, {
       parameters: this.options.parameters,
       columnOf: this.#columnOf,
+      matchedWordsColumn: () => this.#defineMatchedWords(),
     });
+    if (alias !== null) this.requested.delete(alias);
     this.#transforms.push({ expression, column: alias === null ? null : this.#define(alias) });
   }
 
@@ -84,10 +103,17 @@ export class Pipeline {
     this.#endSegment({ kind: 'sort', keys, offset: 0, count });
   }
 
-  /** A LIMIT directly after a SORTBY narrows that stage, so that it keeps fewer rows. */
+  /**
+   * A LIMIT directly after a SORTBY narrows that stage, so that it keeps fewer rows. `LIMIT 0 0` counts the rows of a
+   * stage that is already limited.
+   */
   limit(offset: number, count: number): void {
     const last = this.segments.at(-1);
-    if (this.#transforms.length > 0 || last?.stage.kind !== 'sort') {
+    if (
+      this.#transforms.length > 0 ||
+      last?.stage.kind !== 'sort' ||
+      (count === 0 && last.stage.count !== Infinity)
+    ) {
       this.#endSegment({ kind: 'sort', keys: [], offset, count });
       return;
     }
@@ -105,6 +131,7 @@ export class Pipeline {
     const reducers = calls.map(({ name, args }) => parseReducer(name, args, this.#columnOf));
     this.#endSegment({ kind: 'group', columns, reducers });
     this.isGrouped = true;
+    this.requested.clear();
     this.columns.clear();
     for (const name of [...names.map(withoutAtSign), ...calls.map(({ alias }) => alias)]) {
       if (this.columns.has(name))
@@ -128,8 +155,15 @@ export class Pipeline {
     const column = this.columns.get(name);
     if (column === undefined)
       throw new SearchError(`ERR Property ${quoted(name)} not loaded nor in pipeline`);
+    this.usedColumns.add(column);
     return column;
   };
+
+  #defineMatchedWords(): number {
+    if (this.isGrouped) throw new SearchError('ERR matched_terms() cannot follow GROUPBY');
+    this.matchedWordsColumn = this.#define(MATCHED_WORDS);
+    return this.matchedWordsColumn;
+  }
 
   #define(name: string): number {
     const column = this.columns.get(name) ?? FIRST_NAMED_COLUMN + this.columns.size;

@@ -5,70 +5,29 @@
 import type { Steps } from '#base/steps.ts';
 import { ArgumentReader } from '#engine/search/argument-reader.ts';
 import { quoted, SearchError } from '#engine/search/errors.ts';
-import type { Budgets, MemoryBudget } from '#engine/search/limits.ts';
+import type { Budgets, MemoryShare } from '#engine/search/limits.ts';
 import { firstRows } from '#engine/search/results/top-rows.ts';
+import { compareValues, identityOf, toNumber, type Value } from '#engine/search/results/values.ts';
+import { hashOf } from './group-table.ts';
 import {
-  compareValues,
-  identityOf,
-  sizeOf,
-  toNumber,
-  VALUE_BYTES,
-  type Value,
-} from '#engine/search/results/values.ts';
+  DistinctStates,
+  FirstStates,
+  ListStates,
+  NumberStates,
+  type States,
+} from './reducer-states.ts';
 import { ORDER_COLUMN } from './row.ts';
-
-export interface Accumulator<Item extends Value = Value> {
-  readonly items: readonly Item[];
-  add(item: Item, memory: MemoryBudget): void;
-}
 
 export interface Reducer<Item extends Value = Value> {
   /** True if {@link finish} needs the items in ascending order. */
   readonly sortsItems: boolean;
   itemsOf(row: readonly Value[]): readonly Item[];
-  createAccumulator(): Accumulator<Item>;
+  createStates(memory: MemoryShare): States<Item>;
   finish(items: readonly Item[]): Value;
 }
 
-/** Combines all items into one. */
-class Fold<Item extends Value> implements Accumulator<Item> {
-  items: Item[] = [];
-  readonly #combine: (a: Item, b: Item) => Item;
-
-  constructor(combine: (a: Item, b: Item) => Item) {
-    this.#combine = combine;
-  }
-
-  add(item: Item, memory: MemoryBudget): void {
-    const oldBytes = sizeOf(this.items);
-    if (this.items.length === 0) this.items = [item];
-    else this.items[0] = this.#combine(this.items[0], item);
-    memory.reserve(sizeOf(this.items) - oldBytes);
-  }
-}
-
-class AllItems implements Accumulator {
-  readonly items: Value[] = [];
-
-  add(item: Value, memory: MemoryBudget): void {
-    memory.reserve(sizeOf(item));
-    this.items.push(item);
-  }
-}
-
-class DistinctItems extends AllItems {
-  readonly #seen = new Set<string>();
-
-  override add(item: Value, memory: MemoryBudget): void {
-    const identity = identityOf(item);
-    if (this.#seen.has(identity)) return;
-    memory.reserve(sizeOf(identity) + VALUE_BYTES);
-    this.#seen.add(identity);
-    super.add(item, memory);
-  }
-}
-
-function fold<Item extends Value>(
+function foldNumbers<Item extends number | readonly number[]>(
+  width: number,
   itemsOf: Reducer<Item>['itemsOf'],
   combine: (a: Item, b: Item) => Item,
   finish: (item: Item | undefined) => Value,
@@ -76,7 +35,7 @@ function fold<Item extends Value>(
   return {
     sortsItems: false,
     itemsOf,
-    createAccumulator: () => new Fold(combine),
+    createStates: (memory) => new NumberStates(width, combine, memory),
     finish: (items) => finish(items.at(0)),
   };
 }
@@ -102,7 +61,8 @@ function combineMoments(
 
 function moments(column: number, finish: (moments: Moments) => number): Reducer {
   const numbers = numbersIn(column);
-  return fold<Moments>(
+  return foldNumbers<Moments>(
+    3,
     (row) => numbers(row).map((number) => [1, number, 0]),
     combineMoments,
     (item) => finish(item ?? [0, 0, 0]),
@@ -114,26 +74,48 @@ function distinct(column: number, sortsItems: boolean, finish: Reducer['finish']
     const value = row[column] ?? [];
     return typeof value === 'object' ? value : [value];
   };
-  return { sortsItems, itemsOf, createAccumulator: () => new DistinctItems(), finish };
+  return { sortsItems, itemsOf, createStates: (memory) => new DistinctStates(memory), finish };
 }
 
 function quantile(column: number, fraction: number): Reducer {
   return {
     sortsItems: true,
     itemsOf: numbersIn(column),
-    createAccumulator: () => new AllItems(),
+    createStates: (memory) => new ListStates(memory),
     finish: (items) => items.at(Math.max(0, Math.ceil(fraction * items.length) - 1)) ?? Number.NaN,
   };
 }
 
-function firstValue(column: number, orderColumn: number, isDescending: boolean): Reducer {
-  return fold<readonly [value: Value, order: Value]>(
-    (row) => [[row[column] ?? null, row[orderColumn] ?? null]],
-    (a, b) => ((compareValues(a[1], b[1], isDescending) || compareValues(a[0], b[0])) <= 0 ? a : b),
-    (item) => item?.[0] ?? null,
-  );
+type Ranked = readonly [value: Value, order: Value];
+
+function compareRanked(a: Ranked, b: Ranked, isDescending: boolean): number {
+  return compareValues(a[1], b[1], isDescending) || compareValues(a[0], b[0]);
 }
 
+function firstValue(column: number, orderColumn: number, isDescending: boolean): Reducer {
+  const reducer: Reducer<Ranked> = {
+    sortsItems: false,
+    itemsOf: (row) => [[row[column] ?? null, row[orderColumn] ?? null]],
+    createStates: (memory) =>
+      new FirstStates(1, (a, b) => compareRanked(a, b, isDescending), memory),
+    finish: (items) => items.at(0)?.[0] ?? null,
+  };
+  return reducer;
+}
+
+/** Keeps the values of the rows whose keys have the lowest hashes, so the sample does not depend on the shards. */
+function sample(column: number, size: number): Reducer {
+  const reducer: Reducer<Ranked> = {
+    sortsItems: false,
+    itemsOf: (row) =>
+      (row[column] ?? null) === null ? [] : [[row[column], hashOf(identityOf(row[ORDER_COLUMN]))]],
+    createStates: (memory) => new FirstStates(size, (a, b) => compareRanked(a, b, false), memory),
+    finish: (items) => items.map(([value]) => value),
+  };
+  return reducer;
+}
+
+const MAX_SAMPLE_SIZE = 1000;
 const add = (a: number, b: number): number => a + b;
 
 /** `column` reads the next argument as a property. */
@@ -141,14 +123,15 @@ const REDUCERS: Readonly<
   Record<string, (column: () => number, reader: ArgumentReader) => Reducer>
 > = {
   COUNT: () =>
-    fold(
+    foldNumbers(
+      1,
       () => [1],
       add,
       (count) => count ?? 0,
     ),
-  SUM: (column) => fold(numbersIn(column()), add, (sum) => sum ?? 0),
-  MIN: (column) => fold(numbersIn(column()), Math.min, (min) => min ?? Infinity),
-  MAX: (column) => fold(numbersIn(column()), Math.max, (max) => max ?? -Infinity),
+  SUM: (column) => foldNumbers(1, numbersIn(column()), add, (sum) => sum ?? 0),
+  MIN: (column) => foldNumbers(1, numbersIn(column()), Math.min, (min) => min ?? Infinity),
+  MAX: (column) => foldNumbers(1, numbersIn(column()), Math.max, (max) => max ?? -Infinity),
   AVG: (column) => moments(column(), ([count, sum]) => sum / count),
   STDDEV: (column) =>
     moments(column(), ([count, , squares]) => (count < 2 ? 0 : Math.sqrt(squares / (count - 1)))),
@@ -156,6 +139,8 @@ const REDUCERS: Readonly<
   COUNT_DISTINCTISH: (column) => distinct(column(), false, (items) => items.length),
   TOLIST: (column) => distinct(column(), true, (items) => items),
   QUANTILE: (column, reader) => quantile(column(), reader.number('QUANTILE', 0, 1)),
+  RANDOM_SAMPLE: (column, reader) =>
+    sample(column(), reader.integer('RANDOM_SAMPLE', 1, MAX_SAMPLE_SIZE)),
   FIRST_VALUE: (column, reader) =>
     firstValue(
       column(),

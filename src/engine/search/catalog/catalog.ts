@@ -1,10 +1,13 @@
-/** Represents one immutable version of a cluster's index definitions and aliases, and its stored form (JSON). */
+/**
+ * Represents one immutable version of a cluster's index definitions, aliases and word lists, and its stored form
+ * (JSON).
+ */
 import { text, utf8 } from '#base/bytes.ts';
 import { catalogVersion } from '#storage/keyspace/index-catalog.ts';
 import { type LibraryMap, NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
 import { SearchError } from '#engine/search/errors.ts';
 import { parseSchema } from '#engine/search/schema/parse.ts';
-import type { IndexSchema } from '#engine/search/schema/schema.ts';
+import type { IndexSchema, SynonymGroups } from '#engine/search/schema/schema.ts';
 import { type VectorRule, vectorRules } from './vector-rules.ts';
 
 /** Clients compare the whole text. */
@@ -17,7 +20,12 @@ export interface StoredIndex {
   readonly aliases: readonly string[];
   /** The arguments of FT.CREATE after the name. */
   readonly args: readonly string[];
+  /** Absent if the index has none. */
+  readonly synonyms?: SynonymGroups | undefined;
 }
+
+/** The word lists of FT.DICTADD, each sorted and not empty. */
+export type Dictionaries = readonly (readonly [name: string, words: readonly string[]])[];
 
 export interface IndexDefinition extends StoredIndex {
   readonly schema: IndexSchema;
@@ -25,6 +33,7 @@ export interface IndexDefinition extends StoredIndex {
 
 interface Content<Index> {
   readonly indexes: readonly Index[];
+  readonly dictionaries?: Dictionaries;
   /** The IDs of the latest changes, so that a retried change is not applied twice. */
   readonly changeIds: readonly string[];
 }
@@ -33,6 +42,7 @@ export class Catalog implements Content<IndexDefinition> {
   readonly stored: LibraryMap;
   readonly version: number;
   readonly indexes: readonly IndexDefinition[] = [];
+  readonly dictionaries: Dictionaries = [];
   readonly changeIds: readonly string[] = [];
   readonly hashVectors: readonly VectorRule[] = [];
   readonly jsonVectors: readonly VectorRule[] = [];
@@ -43,8 +53,16 @@ export class Catalog implements Content<IndexDefinition> {
     const source = stored.get(String(this.version))?.source;
     if (source === undefined) return;
     try {
-      const { indexes, changeIds } = JSON.parse(text(source)) as Content<StoredIndex>;
-      this.indexes = indexes.map((index) => ({ ...index, schema: parseSchema(index.args) }));
+      const {
+        indexes,
+        dictionaries = [],
+        changeIds,
+      } = JSON.parse(text(source)) as Content<StoredIndex>;
+      this.indexes = indexes.map((index) => ({
+        ...index,
+        schema: { ...parseSchema(index.args), synonyms: index.synonyms ?? [] },
+      }));
+      this.dictionaries = dictionaries;
       this.changeIds = changeIds;
       this.hashVectors = vectorRules(this.indexes, 'HASH');
       this.jsonVectors = vectorRules(this.indexes, 'JSON');
@@ -73,12 +91,14 @@ export class Catalog implements Content<IndexDefinition> {
 export const EMPTY_CATALOG = new Catalog(NO_LIBRARIES);
 
 export function storedCatalog(version: number, content: Content<StoredIndex>): LibraryMap {
-  const indexes = content.indexes.map(({ id, name, aliases, args }) => ({
+  const indexes = content.indexes.map(({ id, name, aliases, args, synonyms }) => ({
     id,
     name,
     aliases,
     args,
+    synonyms,
   }));
-  const source = utf8(JSON.stringify({ indexes, changeIds: content.changeIds }));
+  const dictionaries = content.dictionaries?.length === 0 ? undefined : content.dictionaries;
+  const source = utf8(JSON.stringify({ indexes, dictionaries, changeIds: content.changeIds }));
   return new Map([[String(version), { name: String(version), source }]]);
 }

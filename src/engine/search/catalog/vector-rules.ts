@@ -5,12 +5,15 @@
 import { parsePath } from '#storage/json/path/parser.ts';
 import type { Path } from '#storage/json/path/syntax.ts';
 import { quoted } from '#engine/search/errors.ts';
+import { FLOAT32 } from '#engine/search/schema/element-types.ts';
 import type { IndexSchema } from '#engine/search/schema/schema.ts';
 
 /** A vector field of one index. */
 interface Use {
   readonly prefixes: readonly string[];
   readonly dimensions: number;
+  /** The index accepts any value, because the rules cover only FLOAT32 vectors in indexes without a FILTER. */
+  readonly isUnchecked: boolean;
 }
 
 function startsWith(bytes: Uint8Array, start: number, end: number, prefix: string): boolean {
@@ -66,7 +69,7 @@ export class VectorRule {
     for (let i = 0; i < this.uses.length; i++) {
       if (!covers(this.uses[i], key, start, end)) continue;
       expected = this.uses[i].dimensions;
-      if (elements === expected) return null;
+      if (elements === expected || this.uses[i].isUnchecked) return null;
     }
     if (expected === 0) return null;
     const found = Number.isInteger(elements) ? `, not ${elements}` : '';
@@ -84,7 +87,8 @@ export function vectorRules(
     for (const field of schema.fields) {
       if (field.type !== 'VECTOR') continue;
       const rule = rules.get(field.identifier) ?? new VectorRule(field.identifier);
-      rule.uses.push({ prefixes: schema.prefixes, dimensions: field.dimensions });
+      const isUnchecked = field.elementType !== FLOAT32 || schema.filter !== null;
+      rule.uses.push({ prefixes: schema.prefixes, dimensions: field.dimensions, isUnchecked });
       rule.prefixBytes += schema.prefixes.join().length;
       rules.set(field.identifier, rule);
     }

@@ -4,13 +4,18 @@
  */
 import { text } from '#base/bytes.ts';
 import type { Steps } from '#base/steps.ts';
+import { CATALOG_LEVEL, installCatalog } from '#storage/keyspace/index-catalog.ts';
 import { decodeLibraries, encodeLibraries } from '#storage/keyspace/libraries.ts';
 import { type Argument, stringOf } from '#engine/search/argument.ts';
 import { Catalog, EMPTY_CATALOG, type IndexDefinition } from '#engine/search/catalog/catalog.ts';
-import type { CatalogChange } from '#engine/search/catalog/changes.ts';
+import { applyChange, type CatalogChange } from '#engine/search/catalog/changes.ts';
+import { Cursors } from '#engine/search/cursors.ts';
 import { SearchError } from '#engine/search/errors.ts';
 import type { IndexStatistics } from '#engine/search/index/search-index.ts';
+import { runPage } from '#engine/search/paging.ts';
+import { type Merged, type Pass, WHOLE } from '#engine/search/plans/plan.ts';
 import type { Request } from '#engine/search/request.ts';
+import { decodePart } from '#engine/search/results/part.ts';
 import type { WriteReply } from '#engine/search/results/replies.ts';
 import { CatalogMismatchError, FanOut, RETRY_MS } from './fan-out.ts';
 import { type SearchHost, serves } from './host.ts';
@@ -18,6 +23,7 @@ import { type Job, type Task, WAIT } from './job.ts';
 import type { LocalIndexes } from './local-indexes.ts';
 import type { Operation, ShardRequest } from './messages.ts';
 import type { ReadGuard } from './read-guard.ts';
+import { OLDER_SHARD } from './shard-operations.ts';
 import { ALL_SLOTS, flagsOf, isAll, type SlotSet } from './slot-set.ts';
 import type { Transport } from './transport.ts';
 
@@ -30,6 +36,7 @@ const UNKNOWN_OUTCOME =
 export class Coordinator {
   /** A shard was found to have another catalog than this member. */
   hasSeenMismatch = false;
+  readonly cursors: Cursors;
   readonly #host: SearchHost;
   readonly #indexes: LocalIndexes;
   readonly #guard: ReadGuard;
@@ -37,6 +44,7 @@ export class Coordinator {
   #changes = 0;
 
   constructor(host: SearchHost, indexes: LocalIndexes, guard: ReadGuard, transport: Transport) {
+    this.cursors = new Cursors(host);
     this.#host = host;
     this.#indexes = indexes;
     this.#guard = guard;
@@ -60,31 +68,25 @@ export class Coordinator {
   /** @param args the command, whose second argument names the index. */
   *query(
     job: Job,
-    { id, schema }: IndexDefinition,
+    index: IndexDefinition,
     request: Request,
     args: readonly Argument[],
   ): Task<WriteReply> {
-    if (schema.fields.some(({ type }) => type === 'VECTOR') && !this.#host.vectors.isAvailable) {
+    if (
+      index.schema.fields.some(({ type }) => type === 'VECTOR') &&
+      !this.#host.vectors.isAvailable
+    ) {
       throw new SearchError('ERR vector search is unavailable, because vectors.wasm was not built');
     }
-    if (isAll(this.#host.ownedSlots)) {
-      const local = yield* this.#guard.run(job, ALL_SLOTS, {
-        start: (slots) => this.#queryLocally(id, request, slots),
-      });
-      if (local !== null && isAll(local.slots)) return local.result;
+    if (request.cursor === null) {
+      const run = (pass: Pass): Task<Merged> =>
+        this.#runPass(job, index.id, stringOf(args[1]), request, args, pass);
+      return (yield* request.skipsRows ? runPage(run) : run(WHOLE)).write;
     }
-    job.timeoutHint = SLOW_SHARD;
-    const payloads = yield* this.#fanOut(
-      { kind: 'query', name: stringOf(args[1]), indexId: id },
-      { args, acceptsReplica: job.acceptsReplica },
-      request.allowsMissingShards,
+    // An alias may move to another index while the cursor is open.
+    return yield* this.cursors.open(job, index.id, request.cursor, (current, pass) =>
+      this.#runPass(current, index.id, index.name, request, args, pass),
     );
-    const parts: unknown[] = [];
-    for (const payload of payloads) {
-      parts.push(request.decode(payload));
-      yield;
-    }
-    return yield* request.merge(parts);
   }
 
   /** Returns the statistics of each shard. */
@@ -107,9 +109,23 @@ export class Coordinator {
     yield* this.#fanOut({ kind: 'deleteDocuments', name, indexId: id });
   }
 
-  *changeCatalog(job: Job, change: CatalogChange): Task<void> {
-    const { memberId, clock } = this.#host;
+  /** @param level the format level that every shard needs to read the new catalog. */
+  *changeCatalog(job: Job, change: CatalogChange, level: number): Task<void> {
+    const { memberId, clock, keyspace, ownedSlots, formatLevel } = this.#host;
     const changeId = `${memberId}/${clock.wallMs()}/${this.#changes++}`;
+    if (job.isAtomic && isAll(ownedSlots)) {
+      // The change is part of the transaction's log entry, and no other shard needs it.
+      if (formatLevel < level) throw new SearchError(OLDER_SHARD);
+      installCatalog(
+        keyspace.indexCatalog,
+        applyChange(this.#indexes.currentCatalog(), change, changeId, keyspace.nowMs),
+      );
+      return;
+    }
+    if (job.isAtomic)
+      throw new SearchError('ERR with several shards, an index cannot be created in a transaction');
+    job.timeoutHint = 'a shard is unavailable';
+    if (level > CATALOG_LEVEL) yield* this.#fanOut({ kind: 'checkLevel', level });
     job.timeoutHint = UNKNOWN_OUTCOME;
     const [next] = yield* this.#fanOut(
       { kind: 'changeCatalog', change, changeId },
@@ -150,9 +166,34 @@ export class Coordinator {
     return newer.length === 0 ? known : new Catalog(decodeLibraries(newer));
   }
 
-  *#queryLocally(indexId: number, request: Request, slots: SlotSet): Steps<WriteReply> {
-    const part = yield* request.run(this.#indexes.require(indexId), flagsOf(slots));
-    return yield* request.merge([part]);
+  *#runPass(
+    job: Job,
+    indexId: number,
+    name: string,
+    request: Request,
+    args: readonly Argument[],
+    pass: Pass,
+  ): Task<Merged> {
+    if (isAll(this.#host.ownedSlots)) {
+      const local = yield* this.#guard.run(job, ALL_SLOTS, {
+        start: (slots) => this.#queryLocally(indexId, request, slots, pass),
+      });
+      if (local !== null && isAll(local.slots)) return local.result;
+    }
+    job.timeoutHint = SLOW_SHARD;
+    const payloads = yield* this.#fanOut(
+      pass.kind === 'whole'
+        ? { kind: 'query', name, indexId }
+        : { kind: 'pass', name, indexId, pass },
+      { args, acceptsReplica: job.acceptsReplica },
+      request.allowsMissingShards,
+    );
+    return yield* request.merge(payloads.map(decodePart), pass);
+  }
+
+  *#queryLocally(indexId: number, request: Request, slots: SlotSet, pass: Pass): Steps<Merged> {
+    const part = yield* request.run(this.#indexes.require(indexId), flagsOf(slots), pass);
+    return yield* request.merge([part], pass);
   }
 
   #fanOut(

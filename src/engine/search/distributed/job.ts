@@ -7,6 +7,7 @@ export const WAIT = 'wait';
 export type Task<Result> = Generator<typeof WAIT | void, Result, void>;
 
 export const DEFAULT_TIMEOUT_MS = 10_000;
+export const MAX_TIMEOUT_MS = 60_000;
 
 export class Job<Result = unknown> {
   /** Null until the task has ended. */

@@ -2,11 +2,14 @@
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { type Argument, bytesOf, copyArgument } from '#engine/search/argument.ts';
 import type { CatalogChange } from '#engine/search/catalog/changes.ts';
+import type { Pass } from '#engine/search/plans/plan.ts';
 import type { SlotSet } from './slot-set.ts';
 
 /** The shard must resolve `name` to the same index as the coordinator did. */
 export interface IndexOperation {
-  readonly kind: 'query' | 'statistics' | 'deleteDocuments';
+  /** `pass` is a query with a {@link Pass}. It has its own kind, so that an older shard refuses it. */
+  readonly kind: 'query' | 'pass' | 'statistics' | 'deleteDocuments';
+  readonly pass?: Pass;
   readonly name: string;
   readonly indexId: number;
 }
@@ -14,6 +17,7 @@ export interface IndexOperation {
 export type Operation =
   | IndexOperation
   | { readonly kind: 'readCatalog'; readonly knownVersion: number }
+  | { readonly kind: 'checkLevel'; readonly level: number }
   | { readonly kind: 'installCatalog' }
   | { readonly kind: 'changeCatalog'; readonly change: CatalogChange; readonly changeId: string };
 

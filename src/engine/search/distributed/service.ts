@@ -101,11 +101,11 @@ export class SearchService {
     return true;
   }
 
-  /** Drops all indexes as part of the running command. The cluster must be in standalone mode. */
+  /** Drops all indexes and dictionaries as part of the running command. The cluster must be in standalone mode. */
   dropAll(): void {
     const { keyspace } = this.#host;
     const catalog = this.#indexes.currentCatalog();
-    if (catalog.indexes.length === 0) return;
+    if (catalog.indexes.length + catalog.dictionaries.length === 0) return;
     const content = { indexes: [], changeIds: catalog.changeIds };
     installCatalog(
       keyspace.indexCatalog,
@@ -137,6 +137,7 @@ export class SearchService {
   run(): void {
     const { version } = this.#indexes.currentCatalog();
     if (version > 0) this.#spreadCatalogIfDue(version);
+    this.coordinator.cursors.expire();
     this.#transport.run();
     this.#scheduler.run();
     // This comes last, because a client that it resumes may leave a script paused.

@@ -6,7 +6,9 @@ import { decodeLibraries, encodeLibraries, type LibraryMap } from '#storage/keys
 import { type Argument, bytesOf } from '#engine/search/argument.ts';
 import { applyChange } from '#engine/search/catalog/changes.ts';
 import { SearchError } from '#engine/search/errors.ts';
+import { WHOLE } from '#engine/search/plans/plan.ts';
 import { parseRequest } from '#engine/search/request.ts';
+import { encodePart } from '#engine/search/results/part.ts';
 import type { SearchHost } from './host.ts';
 import type { Job, Task } from './job.ts';
 import type { LocalIndexes } from './local-indexes.ts';
@@ -15,6 +17,7 @@ import type { ReadGuard } from './read-guard.ts';
 import { flagsOf, type SlotSet } from './slot-set.ts';
 
 const NO_BYTES = new Uint8Array(0);
+export const OLDER_SHARD = 'ERR a shard runs an older version; retry after the upgrade';
 
 export class ShardOperations {
   readonly #host: SearchHost;
@@ -53,6 +56,9 @@ export class ShardOperations {
         return catalog.version > operation.knownVersion
           ? encodeLibraries(catalog.stored)
           : NO_BYTES;
+      case 'checkLevel':
+        if (this.#host.formatLevel < operation.level) throw new SearchError(OLDER_SHARD);
+        return NO_BYTES;
       case 'installCatalog':
         this.#install(decodeLibraries(bytesOf(args[0])));
         return NO_BYTES;
@@ -67,20 +73,22 @@ export class ShardOperations {
         return encodeLibraries(next);
       }
       case 'query':
+      case 'pass':
       case 'statistics':
       case 'deleteDocuments':
         return yield* this.#useIndex(operation, args, flagsOf(slots));
       default:
-        throw new SearchError('ERR a shard runs an older version; retry after the upgrade');
+        throw new SearchError(OLDER_SHARD);
     }
   }
 
   *#useIndex(
-    { kind, name, indexId }: IndexOperation,
+    { kind, name, indexId, pass = WHOLE }: IndexOperation,
     args: readonly Argument[],
     slots: Uint8Array | null,
   ): Steps<Uint8Array | null> {
-    const definition = this.#indexes.currentCatalog().find(name);
+    const catalog = this.#indexes.currentCatalog();
+    const definition = catalog.find(name);
     if (definition?.id !== indexId) return null;
     const index = this.#indexes.require(indexId);
     if (kind === 'statistics') {
@@ -89,9 +97,9 @@ export class ShardOperations {
       if (backfillScanned >= backfillTotal) yield* index.catchUp();
       return utf8(JSON.stringify([this.#host.memberId, index.statistics()]));
     }
-    if (kind === 'query') {
-      const request = parseRequest(args, definition.schema);
-      return request.encode(yield* request.run(index, slots));
+    if (kind !== 'deleteDocuments') {
+      const request = parseRequest(args, definition.schema, catalog.dictionaries);
+      return yield* encodePart(yield* request.run(index, slots, pass));
     }
     for (const keys of index.keys(slots)) {
       this.#host.inUnit(() => this.#delete(keys));

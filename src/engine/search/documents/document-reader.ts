@@ -1,6 +1,7 @@
 /** Defines how indexes and queries read a hash or a JSON document. */
 import type { ValueType } from '#storage/keyspace/record.ts';
-import { quoted } from '#engine/search/errors.ts';
+import { latin1 } from '#base/bytes.ts';
+import { quoted, SearchError } from '#engine/search/errors.ts';
 import type { Field, VectorField } from '#engine/search/schema/schema.ts';
 
 /** The maximum size of the TEXT and TAG values of one document, which is indexed within one step. */
@@ -9,7 +10,7 @@ export const TOO_LARGE = `the indexed values of the document exceed ${MAX_INDEXE
 
 /** A value cannot be indexed, so the index omits its document. */
 export class IndexingError extends Error {
-  constructor(field: Field, fault: string) {
+  constructor(field: Pick<Field, 'name'>, fault: string) {
     super(`cannot index field ${quoted(field.name)}: ${fault}`);
   }
 }
@@ -28,10 +29,12 @@ export interface DocumentReader {
   open(record: number): boolean;
   strings(field: Field): string[] | null;
   numbers(field: Field): number[] | null;
-  /** Returns FLOAT32 elements, possibly unaligned. */
-  vector(field: VectorField): Uint8Array | null;
+  /** Returns each vector as FLOAT32 elements, possibly unaligned. */
+  vectors(field: VectorField): Uint8Array[];
   /** Returns a hash field or the first match of a JSON path, as a reply shows it. Throws if it exceeds `maxBytes`. */
   load(identifier: string, maxBytes: number): Uint8Array | null;
+  /** Like {@link load}, but returns all matches of a JSON path as one JSON array. */
+  loadMatches(identifier: string, maxBytes: number): Uint8Array | null;
   /** Like {@link load}, for the whole document. */
   loadAll(maxBytes: number, visit: (name: string, value: Uint8Array) => void): void;
 }
@@ -41,11 +44,24 @@ export function isFiniteVector(vector: Float32Array): boolean {
   return true;
 }
 
-/** Returns an aligned and validated copy of a vector in the open document. */
-export function copyVector(reader: DocumentReader, field: VectorField): Float32Array | null {
-  const bytes = reader.vector(field);
-  if (bytes === null) return null;
-  const vector = new Float32Array(bytes.slice().buffer);
-  if (isFiniteVector(vector)) return vector;
-  throw new IndexingError(field, 'the vector contains NaN or infinity');
+/** Returns aligned and validated copies of the vectors in the open document. */
+export function copyVectors(reader: DocumentReader, field: VectorField): Float32Array[] {
+  const vectors = reader.vectors(field).map((bytes) => new Float32Array(bytes.slice().buffer));
+  if (vectors.every(isFiniteVector)) return vectors;
+  throw new IndexingError(
+    field,
+    'the vector contains NaN, infinity or a number beyond the range of its type',
+  );
+}
+
+/** Returns a short value of the open document, such as its language; null if it is missing or too long. */
+export function loadSetting(reader: DocumentReader, identifier: string | null): string | null {
+  if (identifier === null) return null;
+  try {
+    const bytes = reader.load(identifier, MAX_INDEXED_BYTES);
+    return bytes === null ? null : latin1(bytes);
+  } catch (error) {
+    if (error instanceof SearchError) return null;
+    throw error;
+  }
 }

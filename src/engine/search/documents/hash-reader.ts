@@ -3,6 +3,7 @@ import { latin1, scratchLatin1 } from '#base/bytes.ts';
 import { TYPE_HASH } from '#storage/keyspace/record.ts';
 import type { Hashes } from '#storage/keyspace/types/hash/api.ts';
 import { resultTooLarge } from '#engine/search/limits.ts';
+import { FLOAT32, toFloat32 } from '#engine/search/schema/element-types.ts';
 import type { Field, VectorField } from '#engine/search/schema/schema.ts';
 import { MAX_NUMBER_BYTES, parseNumber } from '#engine/search/text/numbers.ts';
 import {
@@ -50,17 +51,24 @@ export class HashReader implements DocumentReader {
     return [number];
   }
 
-  vector(field: VectorField): Uint8Array | null {
-    const value = this.#find(field.identifier);
-    const expected = field.dimensions * Float32Array.BYTES_PER_ELEMENT;
-    if (value === null || value.length === expected) return value;
-    throw new IndexingError(field, `the vector has ${value.length} bytes, expected ${expected}`);
+  vectors(field: VectorField): Uint8Array[] {
+    const { identifier, dimensions, elementType } = field;
+    const value = this.#find(identifier);
+    if (value === null) return [];
+    const expected = dimensions * elementType.bytes;
+    if (value.length !== expected)
+      throw new IndexingError(field, `the vector has ${value.length} bytes, expected ${expected}`);
+    return [elementType === FLOAT32 ? value : new Uint8Array(toFloat32(elementType, value).buffer)];
   }
 
   load(identifier: string, maxBytes: number): Uint8Array | null {
     const value = this.#find(identifier);
     if (value !== null && value.length > maxBytes) throw resultTooLarge();
     return value;
+  }
+
+  loadMatches(identifier: string, maxBytes: number): Uint8Array | null {
+    return this.load(identifier, maxBytes);
   }
 
   loadAll(maxBytes: number, visit: (name: string, value: Uint8Array) => void): void {

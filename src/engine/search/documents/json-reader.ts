@@ -1,15 +1,17 @@
 /** Reads JSON values as documents. A path may select several values, or one array of them. */
-import { fromLatin1 } from '#base/bytes.ts';
+import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
 import { JsonError } from '#storage/json/errors.ts';
 import { Budget } from '#storage/json/limits.ts';
 import { parsePath } from '#storage/json/path/parser.ts';
 import type { Path } from '#storage/json/path/syntax.ts';
 import { readElements, readNumber, readNumbers, readString } from '#storage/json/readers.ts';
+import { CLOSE_ARRAY, COMMA, OPEN_ARRAY } from '#storage/json/text/scan.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { TYPE_JSON } from '#storage/keyspace/record.ts';
 import { jsonType } from '#storage/keyspace/types/json/declaration.ts';
 import { quoted, SearchError } from '#engine/search/errors.ts';
 import { resultTooLarge } from '#engine/search/limits.ts';
+import { FLOAT32 } from '#engine/search/schema/element-types.ts';
 import type { Field, VectorField } from '#engine/search/schema/schema.ts';
 import {
   type DocumentReader,
@@ -19,7 +21,9 @@ import {
 } from './document-reader.ts';
 
 const MAX_CACHED_PATH_BYTES = 16_384;
-const MAX_VECTOR_TEXT_BYTES = 1024 * 1024;
+/** The limits on the vectors of one field in one document. */
+const MAX_VECTOR_TEXT_BYTES = 3 * 1024 * 1024;
+const MAX_VECTORS = 1024;
 /** Evaluating a path costs about as much as reading this many bytes. */
 const PATH_COST_BYTES = 512;
 // The first bytes of the JSON literals.
@@ -75,16 +79,35 @@ export class JsonReader implements DocumentReader {
     return this.#scalars(field, 'a number', readNumber);
   }
 
-  vector(field: VectorField): Uint8Array | null {
+  vectors(field: VectorField): Uint8Array[] {
+    const { dimensions, elementType } = field;
     const texts = this.#valuesOf(field, MAX_VECTOR_TEXT_BYTES);
+    if (texts.length > MAX_VECTORS)
+      throw new IndexingError(field, `the document has more than ${MAX_VECTORS} vectors`);
+    return texts.map((text) => {
+      const vector = new Float32Array(dimensions);
+      if (!readNumbers(text, vector))
+        throw new IndexingError(field, `the value is not an array of ${dimensions} numbers`);
+      return new Uint8Array(
+        (elementType === FLOAT32 ? vector : vector.map((one) => elementType.round(one))).buffer,
+      );
+    });
+  }
+
+  loadMatches(identifier: string, maxBytes: number): Uint8Array | null {
+    const texts = this.#loadedMatches(identifier, maxBytes);
     if (texts.length === 0) return null;
-    const vector = new Float32Array(field.dimensions);
-    if (texts.length === 1 && readNumbers(texts[0], vector)) return new Uint8Array(vector.buffer);
-    throw new IndexingError(field, `the value is not one array of ${field.dimensions} numbers`);
+    const array = new ByteWriter(texts[0].length + 2);
+    for (const [i, text] of texts.entries()) {
+      array.uint8(i === 0 ? OPEN_ARRAY : COMMA);
+      array.raw(text);
+    }
+    array.uint8(CLOSE_ARRAY);
+    return array.written;
   }
 
   load(identifier: string, maxBytes: number): Uint8Array | null {
-    const text = this.#firstMatch(identifier, maxBytes);
+    const text = this.#loadedMatches(identifier, maxBytes).at(0) ?? null;
     if (text === null || identifier === '$') return text;
     if (text[0] === NULL) return null;
     if (text[0] === TRUE || text[0] === FALSE) return fromLatin1(text[0] === TRUE ? '1' : '0');
@@ -93,8 +116,7 @@ export class JsonReader implements DocumentReader {
   }
 
   loadAll(maxBytes: number, visit: (name: string, value: Uint8Array) => void): void {
-    const text = this.#firstMatch('$', maxBytes);
-    if (text !== null) visit('$', text);
+    for (const text of this.#loadedMatches('$', maxBytes)) visit('$', text);
   }
 
   #scalars<Scalar>(
@@ -126,15 +148,15 @@ export class JsonReader implements DocumentReader {
     }
   }
 
-  #firstMatch(identifier: string, maxBytes: number): Uint8Array | null {
+  #loadedMatches(identifier: string, maxBytes: number): Uint8Array[] {
     try {
       const texts = this.#matches(identifier, maxBytes);
       if (texts === null) throw resultTooLarge();
-      return texts.at(0) ?? null;
+      return texts;
     } catch (error) {
       if (!(error instanceof JsonError)) throw error;
       // A name that is neither a field nor a path is simply absent.
-      if (!identifier.startsWith('$')) return null;
+      if (!identifier.startsWith('$')) return [];
       throw new SearchError(`ERR cannot load ${quoted(identifier)}: ${error.message}`);
     }
   }

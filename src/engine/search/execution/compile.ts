@@ -14,6 +14,8 @@ import {
   union,
   weighted,
 } from './matcher.ts';
+import { radiusMatcher, shapeMatcher } from './geo-matchers.ts';
+import { nearMatcher } from './near-matcher.ts';
 import type { QueryContext } from './query-context.ts';
 import { numericMatcher, patternMatcher } from './range-matchers.ts';
 import { TermLookup } from './term-lookup.ts';
@@ -21,9 +23,17 @@ import { anyTerm, phraseMatcher, tagsMatcher, wordMatcher } from './term-matcher
 import { vectorRangeMatcher } from './vector-matching.ts';
 
 export function compile(context: QueryContext, node: QueryNode): Matcher {
+  // As in RediSearch, a condition on a field that is not indexed matches nothing.
+  if ('field' in node && node.field.flags.has('NOINDEX')) return anyTerm([]);
   switch (node.kind) {
     case 'all':
-      return fullScan(context, () => true);
+      return fullScan(
+        context,
+        () => true,
+        () => context.scorer.wildcard,
+      );
+    case 'near':
+      return nearMatcher(context, node, compile(context, { kind: 'and', children: node.children }));
     case 'and':
       return intersection(node.children.map((child) => compile(context, child)));
     case 'or':
@@ -59,6 +69,10 @@ export function compile(context: QueryContext, node: QueryNode): Matcher {
       return patternMatcher(context, node);
     case 'range':
       return numericMatcher(context, node);
+    case 'radius':
+      return radiusMatcher(context, node);
+    case 'shape':
+      return shapeMatcher(context, node);
     default:
       return vectorRangeMatcher(context, node);
   }

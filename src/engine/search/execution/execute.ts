@@ -5,11 +5,13 @@
  */
 import type { Steps } from '#base/steps.ts';
 import { DocSet } from '#engine/search/index/doc-set.ts';
+import { NO_DOC } from '#engine/search/index/document-table.ts';
 import type { KnnClause, Query } from '#engine/search/query/query.ts';
 import { compile } from './compile.ts';
 import { Match } from './match.ts';
 import type { Matcher } from './matcher.ts';
 import type { QueryContext } from './query-context.ts';
+import { SCORERS } from './scorers.ts';
 import { distanceOf, vectorScope } from './vector-matching.ts';
 
 /** Candidates are visited in runs of this length, which keeps most memory accesses sequential. */
@@ -21,6 +23,7 @@ export function* execute(
   query: Query,
   visit: (match: Match) => void,
 ): Steps<void> {
+  context.scorer = SCORERS[query.scorer];
   yield* context.catchUp();
   yield* new Execution(context, query, visit).run();
 }
@@ -79,38 +82,42 @@ class Execution {
     }
   }
 
-  *#matchingDocs(): Steps<DocSet> {
+  *#matchingEntries({ field }: KnnClause): Steps<DocSet> {
     const docs = new DocSet();
     yield* this.#forEachMatch((doc) => docs.add(doc));
-    return docs;
+    return yield* this.#context.contents.vectors.of(field).entriesOf(docs, this.#context.budget);
   }
 
   /** Asks the vector index again, for more neighbors, while changes or other slots leave fewer than k. */
   *#searchNeighbors(knn: KnnClause): Steps<void> {
     const context = this.#context;
-    const index = context.contents.vectors.of(knn.field);
+    const vectors = context.contents.vectors.of(knn.field);
+    const { index } = vectors;
     const { kind } = this.#query.filter;
-    let filter = kind === 'all' || kind === 'optional' ? null : yield* this.#matchingDocs();
+    let filter = kind === 'all' || kind === 'optional' ? null : yield* this.#matchingEntries(knn);
     for (let confirmed = 0, asked = knn.k; confirmed < knn.k; asked *= 4) {
       const population = Math.min(index.size, filter?.size ?? Infinity);
       if (population === 0) return;
       const scope = vectorScope(context.contents, knn.field, filter);
-      const { docs, distances } = yield* index.nearest(
+      const { docs: entries, distances } = yield* index.nearest(
         knn.vector,
         asked,
         Math.max(asked, knn.ef),
         scope,
       );
-      for (let i = 0; i < docs.length; i++) {
-        if (this.#checkNeighbor(knn, docs[i], distances[i]) <= distances[docs.length - 1])
+      let hasOtherSlots = false;
+      for (let i = 0; i < entries.length; i++) {
+        const doc = vectors.docOf(entries[i]);
+        if (doc === NO_DOC) continue;
+        hasOtherSlots ||= !context.coversSlotOf(doc);
+        if (this.#checkNeighbor(knn, doc, distances[i]) <= distances[entries.length - 1])
           confirmed++;
         if (context.budget.spend(this.#candidateUnits)) yield;
       }
-      if (docs.length < asked && asked >= population) return;
+      if (entries.length < asked && asked >= population) return;
       // One wider search is usually cheaper than building a filter of the query's slots.
       const needsFilter = filter === null && confirmed < knn.k && asked > knn.k;
-      if (needsFilter && docs.some((doc) => !context.coversSlotOf(doc)))
-        filter = yield* this.#matchingDocs();
+      if (needsFilter && hasOtherSlots) filter = yield* this.#matchingEntries(knn);
     }
   }
 
@@ -119,7 +126,9 @@ class Execution {
     if (this.#checked.has(doc)) return Number.NaN;
     this.#checked.add(doc);
     if (!this.#context.admit(doc) || !this.#matcher.test(doc)) return Number.NaN;
-    const distance = this.#changed.has(doc) ? distanceOf(this.#context, knn, doc) : indexedDistance;
+    // An approximate search may have missed the nearest of a document's vectors.
+    const isUncertain = this.#changed.has(doc) || knn.field.isMultiValue;
+    const distance = isUncertain ? distanceOf(this.#context, knn, doc) : indexedDistance;
     if (distance === null) return Number.NaN;
     this.#emit(doc, distance);
     return distance;

@@ -1,13 +1,16 @@
 /** Gives access to the document that a query has just matched. One instance serves all matches of a query. */
 import { latin1 } from '#base/bytes.ts';
 import { dictionaryOf } from '#engine/search/documents/analyzer.ts';
-import type { DocumentReader } from '#engine/search/documents/document-reader.ts';
+import { type DocumentReader, loadSetting } from '#engine/search/documents/document-reader.ts';
 import { BYTES_PER_UNIT } from '#engine/search/limits.ts';
 import type { Query, VectorClause } from '#engine/search/query/query.ts';
 import type { Field, IndexSchema } from '#engine/search/schema/schema.ts';
+import { parseNumber } from '#engine/search/text/numbers.ts';
 import type { Matcher } from './matcher.ts';
 import type { QueryContext } from './query-context.ts';
+import type { ScoredDocument } from './scorers.ts';
 import { distanceOf } from './vector-matching.ts';
+import { WordTest, wordsIn } from './word-tests.ts';
 
 /** Limits the reads of one document to about 200 MB, however many paths a request names. */
 const BYTES_PER_BOUNDED_UNIT = 1024;
@@ -32,13 +35,14 @@ export function isDeclared(property: Property): boolean {
   return property.kind !== 'stored' || property.field !== undefined;
 }
 
-export class Match {
+export class Match implements ScoredDocument {
   doc = 0;
   /** 0 without a KNN clause. */
   knnDistance = 0;
   readonly #context: QueryContext;
   readonly #query: Query;
   readonly #matcher: Matcher;
+  #wordTest: WordTest | null = null;
 
   constructor(context: QueryContext, query: Query, matcher: Matcher) {
     this.#context = context;
@@ -53,7 +57,41 @@ export class Match {
   }
 
   score(): number {
-    return this.#matcher.score(this.doc);
+    return this.#context.scorer.finish(this.#matcher.score(this.doc), this, this.#query);
+  }
+
+  ownScore(): number {
+    const { score, scoreField } = this.#context.contents.schema;
+    if (scoreField === null) return score;
+    const own = parseNumber(this.#read((reader) => loadSetting(reader, scoreField)) ?? '');
+    return Number.isFinite(own) ? own : score;
+  }
+
+  payload(): string | null {
+    const { payloadField } = this.#context.contents.schema;
+    return payloadField === null ? null : this.#read((reader) => loadSetting(reader, payloadField));
+  }
+
+  weightedLength(): number {
+    return this.#weightedFrequencies().reduce((sum, frequency) => sum + frequency, 0);
+  }
+
+  weightedTopFrequency(): number {
+    return this.#weightedFrequencies().reduce((most, frequency) => Math.max(most, frequency), 0);
+  }
+
+  /** True if a text condition of the query accepts this normalized word. */
+  matchesWord(field: Field, word: string): boolean {
+    this.#wordTest ??= new WordTest(this.#query.filter);
+    return this.#wordTest.accepts(field, word, this.#context.budget);
+  }
+
+  /** Returns the distinct words of the document that the query's text conditions accept. */
+  matchedWords(): string[] {
+    const words = wordsIn(this.#context, this.doc).filter(({ field, text }) =>
+      this.matchesWord(field, text),
+    );
+    return [...new Set(words.map(({ text }) => text))];
   }
 
   /** Returns a property as it is stored. Bytes are valid until the next call. */
@@ -66,8 +104,23 @@ export class Match {
     return distanceOf(this.#context, property.clause, this.doc);
   }
 
-  loadAll(visit: (name: string, value: Uint8Array) => void): void {
-    this.#read((reader, maxBytes) => reader.loadAll(maxBytes, visit));
+  /** Like {@link load}, but returns all matches of a JSON path as one array. */
+  loadMatches(property: Property): Uint8Array | string | number | null {
+    if (property.kind !== 'stored') return this.load(property);
+    return this.#read((reader, maxBytes) => reader.loadMatches(property.identifier, maxBytes));
+  }
+
+  /** Visits the fields of a hash, or a JSON document as `$`, which `asArray` wraps like {@link loadMatches}. */
+  loadAll(asArray: boolean, visit: (name: string, value: Uint8Array) => void): void {
+    const { keyType, payloadField } = this.#context.contents.schema;
+    this.#read((reader, maxBytes) => {
+      const array = asArray && keyType === 'JSON' ? reader.loadMatches('$', maxBytes) : null;
+      if (array !== null) visit('$', array);
+      else
+        reader.loadAll(maxBytes, (name, value) => {
+          if (name !== payloadField) visit(name, value);
+        });
+    });
   }
 
   /** Returns a property for sorting or computing. A NUMERIC field comes from the index, as a number. */
@@ -77,6 +130,12 @@ export class Match {
     }
     const value = this.load(property);
     return value instanceof Uint8Array ? latin1(value) : value;
+  }
+
+  #weightedFrequencies(): number[] {
+    return wordsIn(this.#context, this.doc).map(
+      ({ field, positions }) => positions.length * (field.type === 'TEXT' ? field.weight : 1),
+    );
   }
 
   #read<Result>(read: (reader: DocumentReader, maxBytes: number) => Result): Result {

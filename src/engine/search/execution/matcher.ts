@@ -43,7 +43,7 @@ export function intersection(children: readonly Matcher[]): Matcher {
 export function union(context: QueryContext, children: readonly Matcher[]): Matcher {
   const test = (doc: number): boolean => children.some((child) => child.test(doc));
   const score = (doc: number): number =>
-    children.reduce((sum, child) => sum + scoreIfMatching(child, doc), 0);
+    children.reduce((sum, child) => context.scorer.unite(sum, scoreIfMatching(child, doc)), 0);
   function* gather(candidates: DocSet): Steps<void> {
     for (const child of children) yield* child.gather(candidates);
   }

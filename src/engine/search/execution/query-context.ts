@@ -4,11 +4,13 @@ import type { IndexContents } from '#engine/search/index/contents.ts';
 import type { DocSet } from '#engine/search/index/doc-set.ts';
 import type { Indexer } from '#engine/search/index/indexer.ts';
 import { MemoryBudget, StepBudget } from '#engine/search/limits.ts';
+import { SCORERS } from './scorers.ts';
 
 export class QueryContext {
   readonly contents: IndexContents;
   readonly budget: StepBudget;
   readonly memory: MemoryBudget;
+  scorer = SCORERS.BM25STD;
   readonly #indexer: Indexer;
   readonly #slots: Uint8Array | null;
   /** Later documents are ignored, so a key that is deleted and created again cannot count twice. */

@@ -1,16 +1,15 @@
-/** Matches ranges of a dictionary: numeric ranges, and prefix, suffix, infix and fuzzy patterns. */
+/** Matches ranges of a dictionary: numeric ranges, and patterns of words or tags. */
 import type { Steps } from '#base/steps.ts';
 import { dictionaryOf } from '#engine/search/documents/analyzer.ts';
 import type { Dictionary, TermValue } from '#engine/search/index/dictionary.ts';
 import type { DocSet } from '#engine/search/index/doc-set.ts';
-import { BYTES_PER_UNIT } from '#engine/search/limits.ts';
 import type { PatternNode, RangeNode } from '#engine/search/query/query.ts';
-import { isWithinEdits } from '#engine/search/text/analysis.ts';
-import { bm25 } from './bm25.ts';
+import type { Field } from '#engine/search/schema/schema.ts';
 import type { Matcher } from './matcher.ts';
 import type { QueryContext } from './query-context.ts';
 import { TermLookup } from './term-lookup.ts';
 import { countTerms } from './term-matchers.ts';
+import { costOfPattern, matchesPattern } from './word-tests.ts';
 
 const SAMPLED_TERMS = 16;
 
@@ -25,7 +24,12 @@ interface TermRange<Value extends TermValue> {
   cost(value: Value): number;
 }
 
-export function numericMatcher(context: QueryContext, { field, min, max }: RangeNode): Matcher {
+/** @param accepts tests the numbers within the bounds. */
+export function numericMatcher(
+  context: QueryContext,
+  { field, min, max }: Pick<RangeNode, 'min' | 'max'> & { readonly field: Field },
+  accepts: (value: number) => boolean = () => true,
+): Matcher {
   const { terms, dictionaries } = context.contents.termIndex;
   const dictionary = dictionaries[dictionaryOf(field)];
   return rangeMatcher(context, {
@@ -35,40 +39,39 @@ export function numericMatcher(context: QueryContext, { field, min, max }: Range
     read: (term) => terms.sortKey(term),
     accepts: (value) =>
       (min.isExclusive ? value > min.value : value >= min.value) &&
-      (max.isExclusive ? value < max.value : value <= max.value),
+      (max.isExclusive ? value < max.value : value <= max.value) &&
+      accepts(value),
     cost: () => 0,
   });
 }
-
-const PATTERN_TESTS: Record<PatternNode['mode'], (term: string, pattern: PatternNode) => boolean> =
-  {
-    prefix: (term, { text }) => term.startsWith(text),
-    suffix: (term, { text }) => term.endsWith(text),
-    infix: (term, { text }) => term.includes(text),
-    fuzzy: (term, { text, edits }) => isWithinEdits(term, text, edits),
-  };
 
 export function patternMatcher(context: QueryContext, pattern: PatternNode): Matcher {
   const { contents } = context;
   const { terms, dictionaries } = contents.termIndex;
   const { field, mode } = pattern;
   const dictionary = dictionaries[dictionaryOf(field)];
-  const prefix = mode === 'prefix' ? pattern.text : '';
+  const prefix =
+    mode === 'prefix'
+      ? pattern.text
+      : mode === 'wildcard'
+        ? pattern.text.split(/[*?\\]/, 1)[0]
+        : '';
   const successor = successorOf(prefix);
   const range: TermRange<string> = {
     dictionary,
     startRank: () => dictionary.countBelow(prefix, false),
     endRank: () => (successor === null ? dictionary.size : dictionary.countBelow(successor, false)),
     read: (term) => terms.text(term),
-    accepts: (text) => PATTERN_TESTS[mode](text, pattern),
-    cost: (text) => (text.length / BYTES_PER_UNIT) * 2 ** pattern.edits,
+    accepts: (text) => matchesPattern(text, pattern),
+    cost: (text) => costOfPattern(text, pattern),
   };
   const matcher = rangeMatcher(context, range);
   if (field.type === 'TAG') return matcher;
   // All expansions are scored as one term.
   return {
     ...matcher,
-    score: (doc) => bm25(contents, field, doc, frequencyIn(context, range, doc), matcher.estimate),
+    score: (doc) =>
+      context.scorer.term(contents, field, doc, frequencyIn(context, range, doc), matcher.estimate),
   };
 }
 

@@ -3,7 +3,6 @@ import type { Steps } from '#base/steps.ts';
 import { dictionaryOf } from '#engine/search/documents/analyzer.ts';
 import type { DocSet } from '#engine/search/index/doc-set.ts';
 import type { PhraseNode, TagsNode, WordNode } from '#engine/search/query/query.ts';
-import { bm25 } from './bm25.ts';
 import { intersection, type Matcher } from './matcher.ts';
 import type { QueryContext } from './query-context.ts';
 import { TermLookup } from './term-lookup.ts';
@@ -53,15 +52,15 @@ export function tagsMatcher(context: QueryContext, { field, tags }: TagsNode): M
   return { ...matcher, test: (doc) => countTerms(context, doc, dictionary, accepts) > 0 };
 }
 
-export function wordMatcher(context: QueryContext, { field, text, isStemmed }: WordNode): Matcher {
+export function wordMatcher(context: QueryContext, { field, text, reduce }: WordNode): Matcher {
   const { contents } = context;
   const lookups = [new TermLookup(context, dictionaryOf(field), text)];
-  if (isStemmed)
+  if (reduce !== null)
     lookups.push(new TermLookup(context, contents.analyzer.stemDictionaryOf(field), text));
   const matcher = anyTerm(lookups);
   const score = (doc: number): number => {
     const frequency = lookups.reduce((sum, lookup) => sum + lookup.frequencyIn(doc), 0);
-    return bm25(contents, field, doc, frequency, matcher.estimate);
+    return context.scorer.term(contents, field, doc, frequency, matcher.estimate);
   };
   return { ...matcher, score };
 }
@@ -70,7 +69,7 @@ export function phraseMatcher(context: QueryContext, { field, words }: PhraseNod
   const dictionary = dictionaryOf(field);
   const lookups = words.map((word) => new TermLookup(context, dictionary, word));
   const all = intersection(
-    words.map((text) => wordMatcher(context, { kind: 'word', field, text, isStemmed: false })),
+    words.map((text) => wordMatcher(context, { kind: 'word', field, text, reduce: null })),
   );
   return {
     ...all,

@@ -41,6 +41,7 @@ export function createReader({ keyType }: IndexSchema, keyspace: Keyspace): Docu
 export class IndexContents {
   /** Each index has its own arena, so that dropping or flushing it visits no document. */
   readonly arena: Arena;
+  readonly schema: IndexSchema;
   readonly filter: KeyFilter;
   readonly physicalDb: number;
   readonly documents: DocumentTable;
@@ -61,6 +62,7 @@ export class IndexContents {
     arena: Arena,
   ) {
     this.arena = arena;
+    this.schema = schema;
     this.#keyspace = keyspace;
     this.physicalDb = keyspace.indexSource.physicalDb;
     this.analyzer = new Analyzer(schema);
@@ -145,7 +147,8 @@ export class IndexContents {
     documents.setFlag(doc, DOC_FLAG.indexed, analyzed !== null);
     if (analyzed === null) this.vectors.delete(doc);
     if (record === 0) return DOCUMENT_UNITS + terms * TERM_UNITS;
-    // A document that failed is kept if a field expires, because it may be valid without that field.
+    // A document that failed or was filtered out is kept if a field expires, because it may be valid without that
+    // field.
     if (analyzed !== null || reader.fieldExpiryMs !== Infinity) {
       terms += this.#addTerms(doc, record, analyzed ?? this.analyzer.empty());
     }
@@ -174,8 +177,8 @@ export class IndexContents {
 
   #analyzeAndSetVectors(doc: number): AnalyzedDocument | null {
     try {
-      const analyzed = this.analyzer.analyze(this.reader);
-      this.vectors.set(doc, analyzed.vectors);
+      const analyzed = this.analyzer.analyze(this.reader, () => this.documents.nameOf(doc));
+      if (analyzed !== null) this.vectors.set(doc, analyzed.vectors);
       return analyzed;
     } catch (error) {
       if (!(error instanceof IndexingError)) throw error;

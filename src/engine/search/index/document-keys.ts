@@ -1,7 +1,8 @@
 /** Finds the documents of an index in the keyspace. It needs no index memory, so it also works on a full member. */
 import { ByteRange } from '#base/byte-range.ts';
+import { latin1 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { endOfTables, firstTableOf } from '#storage/keyspace/databases.ts';
+import { clientNameStart, endOfTables, firstTableOf } from '#storage/keyspace/databases.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { KeyObserver } from '#storage/keyspace/watches.ts';
 import { Analyzer } from '#engine/search/documents/analyzer.ts';
@@ -78,8 +79,8 @@ export class DocumentKeys {
     const record = this.#source.find(this.#key, hash, reader.type);
     if (record === 0 || !reader.open(record)) return false;
     try {
-      this.#analyzer.analyze(reader);
-      return true;
+      const key = (): string => latin1(name, clientNameStart(name, 0, name.length));
+      return this.#analyzer.analyze(reader, key) !== null;
     } catch (error) {
       if (error instanceof IndexingError) return false;
       throw error;

@@ -3,10 +3,12 @@ import { IndexingError } from '#engine/search/documents/document-reader.ts';
 import type { IndexSchema, VectorField } from '#engine/search/schema/schema.ts';
 import type { VectorStore } from '#engine/vectors/store.ts';
 import type { VectorIndex } from '#engine/vectors/vector-index.ts';
+import { FieldVectors, MultiValueVectors } from './field-vectors.ts';
 
 export class VectorFields {
   readonly indexes: readonly VectorIndex[];
   readonly #fields: readonly VectorField[];
+  readonly #vectors: readonly FieldVectors[];
 
   constructor(indexId: number, schema: IndexSchema, store: VectorStore) {
     const storesVectors = schema.keyType === 'JSON';
@@ -22,11 +24,14 @@ export class VectorFields {
           storesVectors,
         }),
     );
+    this.#vectors = this.indexes.map((index, i) =>
+      this.#fields[i].isMultiValue ? new MultiValueVectors(index) : new FieldVectors(index),
+    );
   }
 
   get memoryBytes(): number {
     let bytes = 0;
-    for (const index of this.indexes) bytes += index.memoryBytes;
+    for (const vectors of this.#vectors) bytes += vectors.memoryBytes;
     return bytes;
   }
 
@@ -34,21 +39,19 @@ export class VectorFields {
     return this.indexes.reduce((sum, { graph }) => sum + (graph?.unusedBytes ?? 0), 0);
   }
 
-  of(field: VectorField): VectorIndex {
-    return this.indexes[this.#fields.findIndex(({ number }) => number === field.number)];
+  of(field: VectorField): FieldVectors {
+    return this.#vectors[this.#fields.findIndex(({ number }) => number === field.number)];
   }
 
   /** @param vectors by field number. */
-  set(doc: number, vectors: readonly (Float32Array | null)[]): void {
+  set(doc: number, vectors: readonly (readonly Float32Array[])[]): void {
     for (const [i, field] of this.#fields.entries()) {
-      const vector = vectors[field.number];
-      if (vector === null) this.indexes[i].delete(doc);
-      else if (!this.indexes[i].set(doc, vector))
+      if (!this.#vectors[i].set(doc, vectors[field.number]))
         throw new IndexingError(field, 'the vector index is out of memory');
     }
   }
 
   delete(doc: number): void {
-    for (const index of this.indexes) index.delete(doc);
+    for (const vectors of this.#vectors) vectors.set(doc, []);
   }
 }

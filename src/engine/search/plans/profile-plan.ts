@@ -1,6 +1,6 @@
 /** Implements FT.PROFILE, which adds the duration and the row counts to the reply of another plan. */
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
-import { usesMaps } from '#engine/search/results/replies.ts';
+import { usesMaps, type WriteReply } from '#engine/search/results/replies.ts';
 import type { Plan } from './plan.ts';
 
 type Metrics = readonly (readonly [name: string, value: number])[];
@@ -8,11 +8,11 @@ type Metrics = readonly (readonly [name: string, value: number])[];
 export function profiled(plan: Plan): Plan {
   return {
     options: plan.options,
-    run: (context) => plan.run(context),
-    *merge(rowsByShard, total, budgets) {
-      const writeResults = yield* plan.merge(rowsByShard, total, budgets);
+    run: (context, pass) => plan.run(context, pass),
+    *merge(rowsByShard, total, budgets, pass) {
+      const { write: writeResults } = yield* plan.merge(rowsByShard, total, budgets, pass);
       const rowCounts = rowsByShard.map((rows) => rows.length);
-      return (reply, dialect, tookMs) => {
+      const write: WriteReply = (reply, dialect, tookMs) => {
         const hasNames = usesMaps(reply, dialect);
         if (hasNames) {
           reply.map(2);
@@ -28,6 +28,7 @@ export function profiled(plan: Plan): Plan {
         else if (hasNames) writeSections(reply, rowCounts, metrics);
         else writeStages(reply, rowCounts, total, tookMs);
       };
+      return { write, total };
     },
   };
 }

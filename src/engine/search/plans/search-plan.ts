@@ -11,12 +11,13 @@ import {
 } from '#engine/search/execution/match.ts';
 import type { QueryContext } from '#engine/search/execution/query-context.ts';
 import { type Budgets, MemoryBudget } from '#engine/search/limits.ts';
-import { type ReplyRow, resultsReply, type WriteReply } from '#engine/search/results/replies.ts';
+import type { Rows } from '#engine/search/results/part.ts';
+import { type ReplyRow, resultsReply } from '#engine/search/results/replies.ts';
 import { firstRows, TopRows } from '#engine/search/results/top-rows.ts';
 import { type Cell, compareValues, sizeOf } from '#engine/search/results/values.ts';
 import type { IndexSchema } from '#engine/search/schema/schema.ts';
 import { lowerCase } from '#engine/search/text/analysis.ts';
-import type { Plan } from './plan.ts';
+import { type Merged, narrowedQuery, type Pass, type Plan } from './plan.ts';
 import type { SearchOptions } from './search-options.ts';
 
 type SortValue = string | number | null;
@@ -26,6 +27,7 @@ type Hit = readonly [
   sortValue: SortValue,
   score: number,
   fields: Cell[],
+  payload: string | null,
 ];
 const KEY = 0;
 const DISTANCE = 1;
@@ -59,44 +61,64 @@ export class SearchPlan implements Plan<Hit> {
     }
   }
 
-  *run(context: QueryContext): Steps<{ total: number; rows: Hit[] }> {
+  get skipsRows(): boolean {
     const { query, offset, count, hasContent } = this.options;
+    return hasContent && (query.knn?.k ?? offset + count) > count;
+  }
+
+  *run(context: QueryContext, pass: Pass): Steps<{ total: number; rows: Hit[] }> {
+    const { query, count, hasContent } = this.options;
     const { knn } = query;
     const top = new TopRows(
-      knn?.k ?? offset + count,
+      knn?.k ?? this.#offsetIn(pass) + count,
       knn === null ? this.#bySortValue : byDistance,
       context,
     );
     let total = 0;
-    yield* execute(context, query, (match) => {
+    yield* execute(context, narrowedQuery(query, pass), (match) => {
       total++;
       if (count === 0) return;
       const hit = this.#hitOf(match);
       if (!top.admit(hit)) return;
-      if (hasContent)
-        this.#loadFields(match, hit[FIELDS], new MemoryBudget(context.memory.leftBytes));
+      if (hasContent && pass.kind !== 'rank') this.#loadFields(match, hit[FIELDS], context);
       top.push(hit);
     });
     return { total, rows: yield* top.drain() };
   }
 
   *merge(
-    rowsByShard: readonly (readonly Hit[])[],
-    total: number,
+    rowsByShard: readonly Rows<Hit>[],
+    matches: number,
     budgets: Budgets,
-  ): Steps<WriteReply> {
-    const { query, offset, count } = this.options;
+    pass: Pass,
+  ): Steps<Merged> {
+    const { query, count } = this.options;
     const { knn } = query;
+    const offset = this.#offsetIn(pass);
     const lists =
       knn === null || rowsByShard.length === 1
         ? rowsByShard
         : [yield* firstRows(rowsByShard, knn.k, byDistance, budgets)];
+    const [first] = lists;
     const isSorted = lists.length === 1 && (knn === null || this.#sortsByKnnDistance);
-    const hits = isSorted
-      ? lists[0]
-      : yield* firstRows(lists, offset + count, this.#bySortValue, budgets);
-    const rows = hits.slice(offset, offset + count).map((hit) => this.#replyRowOf(hit));
-    return resultsReply(Math.min(total, knn?.k ?? total), rows);
+    const hits =
+      isSorted && Array.isArray(first)
+        ? (first as Hit[])
+        : yield* firstRows(lists, offset + count, this.#bySortValue, budgets);
+    const page = hits.slice(offset, offset + count);
+    const total = pass.kind === 'load' ? pass.total : Math.min(matches, knn?.k ?? matches);
+    return {
+      total,
+      keys: page.map((hit) => hit[KEY]),
+      write: resultsReply(
+        total,
+        page.map((hit) => this.#replyRowOf(hit)),
+      ),
+    };
+  }
+
+  #offsetIn(pass: Pass): number {
+    return pass.kind === 'load' ? 0 : this.options.offset;
   }
 
   get #sortsByKnnDistance(): boolean {
@@ -122,27 +144,43 @@ export class SearchPlan implements Plan<Hit> {
       sortValue,
       this.options.withScores ? match.score() : 0,
       [],
+      this.options.withPayloads ? match.payload() : null,
     ];
   }
 
-  #loadFields(match: Match, fields: Cell[], memory: MemoryBudget): void {
-    const add = (name: string, value: Cell): void => {
-      if (value === null) return;
+  #loadFields(match: Match, fields: Cell[], { memory: shared, budget }: Budgets): void {
+    const { returned, returnsAllMatches, excerpts } = this.options;
+    const memory = new MemoryBudget(shared.leftBytes);
+    const add = (name: string, identifier: string | null, stored: Cell): void => {
+      if (stored === null) return;
+      const field = identifier === null ? undefined : excerpts.fieldWith(identifier);
+      let value = stored instanceof Uint8Array ? copyOf(stored) : stored;
+      if (field !== undefined && stored instanceof Uint8Array)
+        value = excerpts.apply(
+          field,
+          latin1(stored),
+          (word) => match.matchesWord(field, word),
+          budget,
+        );
       memory.reserve(sizeOf(value));
-      fields.push(name, value instanceof Uint8Array ? copyOf(value) : value);
+      fields.push(name, value);
     };
-    for (const [name, property] of this.#returned) add(name, match.load(property));
-    if (this.options.returned !== null) return;
-    match.loadAll((name, value) => {
-      if (!this.#returned.has(name)) add(name, value);
+    for (const [name, property] of this.#returned) {
+      const identifier = property.kind === 'stored' ? property.identifier : null;
+      add(name, identifier, returnsAllMatches ? match.loadMatches(property) : match.load(property));
+    }
+    if (returned !== null) return;
+    match.loadAll(returnsAllMatches, (name, value) => {
+      if (!this.#returned.has(name)) add(name, name, value);
     });
   }
 
-  #replyRowOf([key, , sortValue, score, fields]: Hit): ReplyRow {
-    const { withScores, withSortKeys, sortBy, hasContent } = this.options;
+  #replyRowOf([key, , sortValue, score, fields, payload]: Hit): ReplyRow {
+    const { withScores, withPayloads, withSortKeys, sortBy, hasContent } = this.options;
     return {
       key,
       score: withScores ? score : undefined,
+      payload: withPayloads ? payload : undefined,
       sortKey: withSortKeys ? sortKeyOf(sortBy === null ? null : sortValue) : undefined,
       fields: hasContent ? fields : undefined,
     };

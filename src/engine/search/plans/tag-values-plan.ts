@@ -5,14 +5,14 @@ import { execute } from '#engine/search/execution/execute.ts';
 import type { QueryContext } from '#engine/search/execution/query-context.ts';
 import { type Budgets, BYTES_PER_UNIT } from '#engine/search/limits.ts';
 import { CommonOptions } from '#engine/search/query/common-options.ts';
-import type { Query } from '#engine/search/query/query.ts';
-import type { WriteReply } from '#engine/search/results/replies.ts';
+import { queryOf } from '#engine/search/query/query.ts';
+import type { Rows } from '#engine/search/results/part.ts';
 import { TopRows } from '#engine/search/results/top-rows.ts';
 import { compareValues } from '#engine/search/results/values.ts';
 import type { TagField } from '#engine/search/schema/schema.ts';
-import type { Plan } from './plan.ts';
+import type { Merged, Plan } from './plan.ts';
 
-const ALL: Query = { filter: { kind: 'all' }, knn: null, distances: new Map(), termCount: 1 };
+const ALL = queryOf({ kind: 'all' });
 
 class DistinctTags extends TopRows<string> {
   readonly #seen = new Set<string>();
@@ -49,20 +49,19 @@ export class TagValuesPlan implements Plan<string> {
     return { total: rows.length, rows };
   }
 
-  *merge(
-    rowsByShard: readonly (readonly string[])[],
-    _total: number,
-    budgets: Budgets,
-  ): Steps<WriteReply> {
+  *merge(rowsByShard: readonly Rows<string>[], total: number, budgets: Budgets): Steps<Merged> {
     const tags = new DistinctTags(budgets);
     for (const tag of rowsByShard.values().flatMap((rows) => rows)) {
       tags.add(tag);
       if (budgets.budget.spend(2)) yield;
     }
     const sorted = yield* tags.drain();
-    return (reply) => {
-      reply.set(sorted.length);
-      for (const tag of sorted) reply.bulkLatin1(tag);
+    return {
+      total,
+      write(reply) {
+        reply.set(sorted.length);
+        for (const tag of sorted) reply.bulkLatin1(tag);
+      },
     };
   }
 }

@@ -11,12 +11,9 @@ const NAME = new RegExp(WORD_PATTERN, 'y');
 const PARAMETER = /\$(\w+)/y;
 const VALUE = /[^\t\n\r ,;=()[\]{}|]+/y;
 
-/** Returns the searchable field with this name. */
 export function findField(schema: IndexSchema, name: string): Field {
   const field = schema.fields.find((one) => one.name === name);
   if (field === undefined) throw new SearchError(`ERR Unknown field ${quoted(name)}`);
-  if (field.flags.has('NOINDEX'))
-    throw new SearchError(`ERR field ${quoted(name)} is NOINDEX and cannot be searched`);
   return field;
 }
 
@@ -33,7 +30,7 @@ export function requireType<Type extends Field['type']>(
 export function requireFlag(field: Field, flag: string): void {
   if (field.flags.has(flag)) return;
   throw new SearchError(
-    `ERR the query requires field ${quoted(field.name)} to be defined with ${flag}`,
+    `ERR the query requires field ${quoted(field.name)} to be defined with ${flag}. Use \`${flag}\` in field creation`,
   );
 }
 
@@ -61,11 +58,11 @@ export class QueryScanner extends Scanner {
   /** Consumes `$name` and returns the parameter's value, or returns null if no parameter is next. */
   rawParameter(): Argument | null {
     const match = this.match(PARAMETER);
-    if (match === null) return null;
-    const value = this.#parameters.get(match[1]);
-    if (value === undefined) throw new SearchError(`ERR No such parameter ${quoted(match[1])}`);
-    this.#countBytes(value.length);
-    return value;
+    return match === null ? null : this.#lookUp(match[1]);
+  }
+
+  parameterNamed(name: string): string {
+    return stringOf(this.#lookUp(name));
   }
 
   parameter(): string | null {
@@ -82,6 +79,13 @@ export class QueryScanner extends Scanner {
     this.termCount += count;
     if (this.termCount > MAX_TERMS)
       throw new SearchError(`ERR query has more than ${MAX_TERMS} terms and operators`);
+  }
+
+  #lookUp(name: string): Argument {
+    const value = this.#parameters.get(name);
+    if (value === undefined) throw new SearchError(`ERR No such parameter ${quoted(name)}`);
+    this.#countBytes(value.length);
+    return value;
   }
 
   #countBytes(count: number): void {

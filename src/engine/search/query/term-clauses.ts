@@ -1,17 +1,18 @@
 /** Parses the conditions on TEXT and TAG fields. */
-import type { TagField, TextField } from '#engine/search/schema/schema.ts';
+import type { SynonymGroups, TagField, TextField } from '#engine/search/schema/schema.ts';
 import {
   lowerCase,
   normalizeTag,
-  stemOf,
   WORD_PATTERN,
   withoutEscapes,
   wordsOf,
 } from '#engine/search/text/analysis.ts';
-import { combine, type PatternNode, type QueryNode } from './query.ts';
+import { type Language, phoneticCodeOf } from '#engine/search/text/languages.ts';
+import { combine, type PatternNode, type QueryNode, type WordNode } from './query.ts';
 import { type QueryScanner, requireFlag } from './query-scanner.ts';
 
 const QUOTED = /"((?:[^"\\]|\\.)*)"/sy;
+const WILDCARDS = /w'((?:[^'\\]|\\.)*)'/sy;
 const WORD = new RegExp(WORD_PATTERN, 'y');
 /** A `*` is part of a tag unless it comes last. */
 const TAG = /(?:[^|{}*\\]|\\.|\*(?! *[|}]))+/sy;
@@ -21,6 +22,10 @@ const MAX_PATTERN_BYTES = 1024;
 export interface TextOptions {
   readonly stopWords: ReadonlySet<string>;
   readonly isVerbatim: boolean;
+  readonly language: Language;
+  /** Some documents may be stemmed in another language. */
+  readonly mixesLanguages: boolean;
+  readonly synonyms: SynonymGroups;
 }
 
 type Pattern = Omit<PatternNode, 'kind' | 'field'>;
@@ -31,8 +36,7 @@ function readAffixed(
   literal: RegExp,
   normalize: (text: string) => string,
 ): Pattern | string {
-  if (scanner.sees("w'"))
-    throw scanner.error("w'' wildcards are not supported; use a prefix, suffix or infix");
+  if (scanner.sees("w'")) return readWildcards(scanner, normalize);
   const hasLeadingStar = scanner.accept('*');
   const text = normalize(
     scanner.parameter() ??
@@ -43,6 +47,13 @@ function readAffixed(
   checkPatternLength(scanner, text);
   if (!hasLeadingStar) return { mode: 'prefix', text, edits: 0 };
   return { mode: hasTrailingStar ? 'infix' : 'suffix', text, edits: 0 };
+}
+
+function readWildcards(scanner: QueryScanner, normalize: (text: string) => string): Pattern {
+  const given = scanner.require(WILDCARDS, 'a closing quote')[1];
+  const text = normalize(/^\$\w+$/.test(given) ? scanner.parameterNamed(given.slice(1)) : given);
+  checkPatternLength(scanner, text);
+  return { mode: 'wildcard', text, edits: 0 };
 }
 
 function readFuzzy(scanner: QueryScanner): Pattern | null {
@@ -82,16 +93,57 @@ export function parseText(
   fields: readonly TextField[],
   options: TextOptions,
 ): QueryNode | null {
-  if (scanner.sees('"')) return parsePhrase(scanner, fields, options);
+  if (scanner.sees('"') || scanner.sees("''")) return parsePhrase(scanner, fields, options);
   const term = readFuzzy(scanner) ?? readAffixed(scanner, WORD, lowerCase);
-  if (typeof term === 'string' && options.stopWords.has(term)) return null;
-  scanner.countTerms(fields.length);
-  const children = fields.map((field): QueryNode => {
-    if (typeof term !== 'string') return { kind: 'pattern', field, ...term };
-    const isStemmed = !options.isVerbatim && !field.flags.has('NOSTEM');
-    return { kind: 'word', field, text: isStemmed ? stemOf(term) : term, isStemmed };
+  if (typeof term !== 'string') {
+    scanner.countTerms(fields.length);
+    return combine(
+      'or',
+      fields.map((field) => ({ kind: 'pattern', field, ...term })),
+    );
+  }
+  const words = (options.language.segment?.(term) ?? [term]).filter(
+    (word) => !options.stopWords.has(word),
+  );
+  const children = words.map((word) => {
+    const equivalents = options.isVerbatim ? [word] : withSynonyms(word, options.synonyms);
+    scanner.countTerms(fields.length * equivalents.length);
+    return combine(
+      'or',
+      fields.flatMap((field) => equivalents.flatMap((one) => expand(one, field, options))),
+    );
   });
-  return combine('or', children);
+  return children.length === 0 ? null : combine('and', children);
+}
+
+/** The groups of each word, computed once for each version of the catalog. */
+const groupsByWord = new WeakMap<SynonymGroups, Map<string, (readonly string[])[]>>();
+
+function withSynonyms(word: string, synonyms: SynonymGroups): string[] {
+  if (synonyms.length === 0) return [word];
+  let groups = groupsByWord.get(synonyms);
+  if (groups === undefined) {
+    groups = new Map();
+    groupsByWord.set(synonyms, groups);
+    for (const [, words] of synonyms)
+      for (const one of words) groups.set(one, [...(groups.get(one) ?? []), words]);
+  }
+  return [...new Set([word, ...(groups.get(word) ?? []).flat()])];
+}
+
+function expand(word: string, field: TextField, options: TextOptions): WordNode[] {
+  const nodeOf = (reduce: WordNode['reduce']): WordNode => ({
+    kind: 'word',
+    field,
+    text: reduce?.(word) ?? word,
+    reduce,
+  });
+  if (options.isVerbatim) return [nodeOf(null)];
+  const nodes = [nodeOf(field.flags.has('NOSTEM') ? null : options.language.stem)];
+  // In a document of another language, the same word has another stem.
+  if (options.mixesLanguages && nodes[0].text !== word) nodes.push(nodeOf(null));
+  if (field.phonetic !== '' && phoneticCodeOf(word) !== word) nodes.push(nodeOf(phoneticCodeOf));
+  return nodes;
 }
 
 function parsePhrase(
@@ -99,9 +151,9 @@ function parsePhrase(
   fields: readonly TextField[],
   options: TextOptions,
 ): QueryNode | null {
-  const text = scanner.require(QUOTED, 'a closing quote')[1];
+  const text = scanner.match(/''/y) === null ? scanner.require(QUOTED, 'a closing quote')[1] : '';
   if (text === '' && fields.length === 1) requireFlag(fields[0], 'INDEXEMPTY');
-  const words = text === '' ? [''] : wordsOf(text, options.stopWords);
+  const words = text === '' ? [''] : wordsOf(text, options.stopWords, options.language);
   if (words.length === 0) return null;
   scanner.countTerms(fields.length * words.length);
   return combine(

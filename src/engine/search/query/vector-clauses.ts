@@ -4,13 +4,14 @@ import { ArgumentReader } from '#engine/search/argument-reader.ts';
 import { isFiniteVector } from '#engine/search/documents/document-reader.ts';
 import { quoted, SearchError } from '#engine/search/errors.ts';
 import { MAX_RESULTS } from '#engine/search/limits.ts';
+import { FLOAT32, toFloat32 } from '#engine/search/schema/element-types.ts';
 import type { VectorField } from '#engine/search/schema/schema.ts';
 import type { KnnClause, VectorClause, VectorRangeNode } from './query.ts';
 import { type QueryScanner, requireType } from './query-scanner.ts';
 
 const MAX_EF = 4096;
-/** Hints for the query planners of other servers. */
-const IGNORED_OPTIONS = [
+/** Hints that choose how other servers find the neighbors, but not which ones. */
+const HINTS = [
   'HYBRID_POLICY',
   'BATCH_SIZE',
   'SHARD_K_RATIO',
@@ -21,14 +22,18 @@ const IGNORED_OPTIONS = [
 function readVector(scanner: QueryScanner, field: VectorField): Float32Array {
   const bytes = scanner.rawParameter();
   if (bytes === null) throw scanner.error('expected a parameter that holds the vector');
-  const expected = field.dimensions * Float32Array.BYTES_PER_ELEMENT;
+  const { dimensions, elementType } = field;
+  const expected = dimensions * elementType.bytes;
   if (bytes.length !== expected) {
     throw new SearchError(
       `ERR query vector has ${bytes.length} bytes, but field ${quoted(field.name)} needs ${expected}`,
     );
   }
-  const { buffer, byteOffset } = bytesOf(bytes);
-  const vector = new Float32Array(buffer, byteOffset, field.dimensions);
+  const given = bytesOf(bytes);
+  const vector =
+    elementType === FLOAT32
+      ? new Float32Array(given.buffer, given.byteOffset, dimensions)
+      : toFloat32(elementType, given);
   if (!isFiniteVector(vector)) throw new SearchError('ERR query vector contains NaN or infinity');
   return vector;
 }
@@ -77,7 +82,7 @@ export function setVectorOption(clause: VectorClause, name: string, value: strin
     clause.ef = reader.integer('EF_RUNTIME', 1, MAX_EF);
   } else if (reader.accept('EPSILON')) {
     clause.epsilon = reader.number('EPSILON', 0, Number.MAX_VALUE);
-  } else if (!IGNORED_OPTIONS.some((option) => reader.accept(option))) {
+  } else if (!HINTS.some((option) => reader.accept(option))) {
     throw reader.unexpected();
   }
 }

@@ -1,30 +1,48 @@
 /** Encodes the partial result that a shard sends to the member that merges a query. */
 import { ByteReader, ByteWriter, latin1, scratchLatin1 } from '#base/bytes.ts';
+import type { Steps } from '#base/steps.ts';
 import { SearchError } from '#engine/search/errors.ts';
+import { BYTES_PER_UNIT, StepBudget } from '#engine/search/limits.ts';
 import type { Cell } from './values.ts';
 
-export interface Part<Row extends Cell = Cell> {
+/** Rows that may be computed or decoded only while they are read. */
+export interface Rows<Row extends Cell = Cell> extends Iterable<Row> {
+  readonly length: number;
+}
+
+export interface Part {
   /** The number of matches, of which `rows` may hold only the best. */
   readonly total: number;
   /** The shard's limit for the memory of a result, which the merge applies too. */
   readonly maxBytes: number;
-  readonly rows: readonly Row[];
+  readonly rows: Rows;
 }
 
 const TAG = { null: 0, number: 1, string: 2, bytes: 3, list: 4 } as const;
 
-export function encodePart({ total, maxBytes, rows }: Part): Uint8Array {
+export function* encodePart({ total, maxBytes, rows }: Part): Steps<Uint8Array> {
+  const budget = new StepBudget();
   const writer = new ByteWriter();
   writer.float64(total);
   writer.float64(maxBytes);
-  encodeList(writer, rows);
+  writer.leb128(rows.length);
+  for (const row of rows) {
+    const start = writer.length;
+    encodeCell(writer, row);
+    if (budget.spend(1 + (writer.length - start) / BYTES_PER_UNIT)) yield;
+  }
   return writer.written;
 }
 
 /** The result refers to `bytes`, which must not change afterward. */
 export function decodePart(bytes: Uint8Array): Part {
   const reader = new ByteReader(bytes);
-  return { total: reader.float64(), maxBytes: reader.float64(), rows: decodeList(reader) };
+  const [total, maxBytes, length] = [reader.float64(), reader.float64(), reader.leb128()];
+  function* decodeRows(): Generator<Cell, void, void> {
+    const rows = new ByteReader(bytes, reader.at);
+    for (let left = length; left > 0; left--) yield decodeCell(rows);
+  }
+  return { total, maxBytes, rows: { length, [Symbol.iterator]: decodeRows } };
 }
 
 /** Returns the memory limit for merging these parts. */
@@ -37,7 +55,7 @@ function encodeList(writer: ByteWriter, cells: readonly Cell[]): void {
   for (const cell of cells) encodeCell(writer, cell);
 }
 
-function encodeCell(writer: ByteWriter, cell: Cell): void {
+export function encodeCell(writer: ByteWriter, cell: Cell): void {
   if (cell === null) {
     writer.uint8(TAG.null);
   } else if (typeof cell === 'number') {
@@ -61,7 +79,7 @@ function decodeList(reader: ByteReader): Cell[] {
   return cells;
 }
 
-function decodeCell(reader: ByteReader): Cell {
+export function decodeCell(reader: ByteReader): Cell {
   switch (reader.uint8()) {
     case TAG.null:
       return null;

@@ -9,6 +9,7 @@ export type WriteReply = (reply: ReplyWriter, dialect: Dialect, tookMs: number) 
 export interface ReplyRow {
   readonly key?: string;
   readonly score?: number | undefined;
+  readonly payload?: string | null | undefined;
   readonly sortKey?: string | null | undefined;
   /** Names alternate with values. */
   readonly fields: readonly Cell[] | undefined;
@@ -23,16 +24,17 @@ export function resultsReply(total: number, rows: readonly ReplyRow[]): WriteRep
   return (reply, dialect) => (usesMaps(reply, dialect) ? writeMap : writeArray)(reply, total, rows);
 }
 
-function memberCountOf({ key, score, sortKey, fields }: ReplyRow): number {
-  return [key, score, sortKey, fields].filter((member) => member !== undefined).length;
+function memberCountOf({ key, score, payload, sortKey, fields }: ReplyRow): number {
+  return [key, score, payload, sortKey, fields].filter((member) => member !== undefined).length;
 }
 
 function writeArray(reply: ReplyWriter, total: number, rows: readonly ReplyRow[]): void {
   reply.array(rows.length === 0 ? 1 : 1 + rows.length * memberCountOf(rows[0]));
   reply.integer(total);
-  for (const { key, score, sortKey, fields } of rows) {
+  for (const { key, score, payload, sortKey, fields } of rows) {
     if (key !== undefined) reply.bulkLatin1(key);
     if (score !== undefined) writeCell(reply, score);
+    if (payload !== undefined) writeCell(reply, payload);
     if (sortKey !== undefined) writeCell(reply, sortKey);
     if (fields !== undefined) writeCell(reply, fields);
   }
@@ -62,6 +64,10 @@ function writeRowMap(reply: ReplyWriter, row: ReplyRow): void {
   if (row.score !== undefined) {
     reply.simple('score');
     reply.double(row.score);
+  }
+  if (row.payload !== undefined) {
+    reply.simple('payload');
+    writeCell(reply, row.payload);
   }
   if (row.sortKey !== undefined) {
     reply.simple('sortkey');

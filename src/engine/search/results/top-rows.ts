@@ -19,10 +19,14 @@ export class TopRows<Row extends Cell> {
 
   /** Returns false if the row is not among the first. Otherwise frees a position, which {@link push} must fill. */
   admit(row: Row): boolean {
-    if (this.#heap.length < this.#capacity) return true;
-    if (this.#capacity === 0 || this.#compare(row, this.#heap[0]) >= 0) return false;
-    this.#pop();
+    if (!this.wouldAdmit(row)) return false;
+    if (this.#heap.length === this.#capacity) this.#pop();
     return true;
+  }
+
+  wouldAdmit(row: Row): boolean {
+    if (this.#heap.length < this.#capacity) return true;
+    return this.#capacity > 0 && this.#compare(row, this.#heap[0]) < 0;
   }
 
   push(row: Row): void {
@@ -72,7 +76,7 @@ export class TopRows<Row extends Cell> {
 
 /** Returns the first `count` rows of all lists, in order. */
 export function* firstRows<Row extends Cell>(
-  lists: readonly (readonly Row[])[],
+  lists: readonly Iterable<Row>[],
   count: number,
   compare: Comparator<Row>,
   budgets: Budgets,

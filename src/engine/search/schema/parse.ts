@@ -6,21 +6,26 @@ import { JsonError } from '#storage/json/errors.ts';
 import { parsePath } from '#storage/json/path/parser.ts';
 import { ArgumentReader } from '#engine/search/argument-reader.ts';
 import { quoted, SearchError } from '#engine/search/errors.ts';
+import type { Path } from '#storage/json/path/syntax.ts';
+import { CATALOG_LEVEL, EXTENDED_CATALOG_LEVEL } from '#storage/keyspace/index-catalog.ts';
+import { ENGLISH } from '#engine/search/text/languages.ts';
+import { FLOAT32 } from './element-types.ts';
+import { parseIndexOptions } from './index-options.ts';
 import type { Field, IndexSchema } from './schema.ts';
 import { parseVectorOptions } from './vector-options.ts';
 
 const MAX_FIELDS = 128;
-const MAX_PREFIXES = 16;
-const MAX_STOP_WORDS = 1024;
 const MAX_WEIGHT = 1_000_000;
 
-/** Options that only tune the storage of other servers. */
-const IGNORED = ['MAXTEXTFIELDS', 'NOOFFSETS', 'NOHL', 'NOFIELDS', 'NOFREQS'];
+const TYPES = ['TAG', 'NUMERIC', 'TEXT', 'GEO', 'GEOSHAPE', 'VECTOR'] as const;
+const PHONETIC_MATCHERS = ['DM:EN', 'DM:FR', 'DM:PT', 'DM:ES'];
 const SCALAR_FLAGS = ['SORTABLE', 'UNF', 'NOINDEX', 'INDEXMISSING'];
 const FLAGS: Readonly<Record<Field['type'], readonly string[]>> = {
   TAG: [...SCALAR_FLAGS, 'INDEXEMPTY', 'WITHSUFFIXTRIE', 'CASESENSITIVE'],
   TEXT: [...SCALAR_FLAGS, 'INDEXEMPTY', 'WITHSUFFIXTRIE', 'NOSTEM'],
   NUMERIC: SCALAR_FLAGS,
+  GEO: SCALAR_FLAGS,
+  GEOSHAPE: ['NOINDEX', 'INDEXMISSING'],
   VECTOR: ['INDEXMISSING'],
 };
 
@@ -39,24 +44,22 @@ export function parseSchema(args: readonly string[]): IndexSchema {
     }
     fields.push(field);
   } while (!reader.isAtEnd);
-  return { ...options, fields };
+  return { ...options, fields, synonyms: [] };
 }
 
-function parseIndexOptions(reader: ArgumentReader): Omit<IndexSchema, 'fields'> {
-  let keyType: IndexSchema['keyType'] = 'HASH';
-  let prefixes: string[] = [];
-  let stopWords: string[] | null = null;
-  while (!reader.accept('SCHEMA')) {
-    if (reader.isAtEnd) throw new SearchError('ERR missing SCHEMA and its fields');
-    if (reader.accept('ON')) keyType = reader.oneOf('ON', ['HASH', 'JSON']);
-    else if (reader.accept('PREFIX')) prefixes = reader.list('PREFIX', MAX_PREFIXES);
-    else if (reader.accept('STOPWORDS')) stopWords = reader.list('STOPWORDS', MAX_STOP_WORDS);
-    else if (reader.accept('NOSTOPWORDS')) stopWords = [];
-    else if (reader.accept('LANGUAGE')) reader.oneOf('LANGUAGE', ['ENGLISH']);
-    else if (reader.accept('SCORE')) reader.number('SCORE', 0, 1);
-    else if (!IGNORED.some((option) => reader.accept(option))) throw reader.unexpected();
-  }
-  return { keyType, prefixes: prefixes.length === 0 ? [''] : prefixes, stopWords };
+/** Returns the first format level whose members can read this definition. */
+export function formatLevelOf(schema: IndexSchema): number {
+  const { filter, language, languageField, scoreField, payloadField, fields } = schema;
+  const isOriginal =
+    language === ENGLISH &&
+    [filter, languageField, scoreField, payloadField].every((option) => option === null) &&
+    fields.every((field) => {
+      if (field.type === 'VECTOR') return field.elementType === FLOAT32;
+      return field.type === 'TEXT'
+        ? field.phonetic === ''
+        : field.type === 'TAG' || field.type === 'NUMERIC';
+    });
+  return isOriginal ? CATALOG_LEVEL : EXTENDED_CATALOG_LEVEL;
 }
 
 function parseField(
@@ -65,39 +68,58 @@ function parseField(
   keyType: IndexSchema['keyType'],
 ): Field {
   const identifier = reader.string('SCHEMA');
-  if (keyType === 'JSON') checkPath(identifier);
+  const isMultiValue = keyType === 'JSON' && selectsSeveral(pathOf(identifier));
   const name = reader.accept('AS') ? reader.string('AS') : identifier;
-  const type = reader.oneOf(`the type of ${quoted(name)}`, ['TAG', 'NUMERIC', 'TEXT', 'VECTOR']);
+  const type = reader.oneOf(`the type of ${quoted(name)}`, TYPES);
+  if (type === 'GEOSHAPE') readCoordinateSystem(reader);
   const vector = type === 'VECTOR' ? parseVectorOptions(reader) : null;
   const flags = new Set<string>();
   let separator = keyType === 'HASH' ? ',' : '';
   let weight = 1;
+  let phonetic = '';
   for (;;) {
     const flag = FLAGS[type].find((one) => reader.accept(one));
     if (flag !== undefined) flags.add(flag);
     else if (type === 'TAG' && reader.accept('SEPARATOR')) separator = parseSeparator(reader);
-    else if (type === 'TEXT' && acceptsWeight(reader))
+    else if (type === 'TEXT' && acceptsOption(reader, 'WEIGHT'))
       weight = reader.number('WEIGHT', 0, MAX_WEIGHT);
+    else if (type === 'TEXT' && acceptsOption(reader, 'PHONETIC'))
+      phonetic = reader.oneOf('PHONETIC', PHONETIC_MATCHERS).toLowerCase();
     else break;
   }
   const base = { number, name, identifier, flags };
-  if (vector !== null) return { ...base, ...vector };
+  if (vector !== null) return { ...base, ...vector, isMultiValue };
   if (type === 'TAG') return { ...base, type, separator };
-  return type === 'TEXT' ? { ...base, type, weight } : { ...base, type: 'NUMERIC' };
+  if (type === 'TEXT') return { ...base, type, weight, phonetic };
+  return { ...base, type: type as 'NUMERIC' | 'GEO' | 'GEOSHAPE' };
 }
 
-function checkPath(path: string): void {
+function readCoordinateSystem(reader: ArgumentReader): void {
+  if (reader.accept('FLAT')) return;
+  throw new SearchError(
+    'ERR a GEOSHAPE field must be FLAT; SPHERICAL, the default, is not supported',
+  );
+}
+
+function selectsSeveral({ segments }: Path): boolean {
+  return segments.some(
+    ({ isRecursive, selectors }) =>
+      isRecursive || selectors.length > 1 || !['name', 'index'].includes(selectors[0].type),
+  );
+}
+
+function pathOf(path: string): Path {
   try {
-    parsePath(path);
+    return parsePath(path);
   } catch (error) {
     if (!(error instanceof JsonError)) throw error;
     throw new SearchError(`ERR invalid JSON path ${quoted(path)} in the schema: ${error.message}`);
   }
 }
 
-/** A field after a TEXT field may itself be named `weight`. */
-function acceptsWeight(reader: ArgumentReader): boolean {
-  return !/^(?:AS|TAG|TEXT|NUMERIC|VECTOR)$/i.test(reader.peek(1)) && reader.accept('WEIGHT');
+/** A field after a TEXT field may itself have the name of an option. */
+function acceptsOption(reader: ArgumentReader, option: string): boolean {
+  return !['AS', ...TYPES].includes(reader.peek(1).toUpperCase()) && reader.accept(option);
 }
 
 function parseSeparator(reader: ArgumentReader): string {

@@ -2,6 +2,7 @@
 import { ArgumentReader } from '#engine/search/argument-reader.ts';
 import { SearchError } from '#engine/search/errors.ts';
 import { MAX_DIMENSIONS, MAX_EF, MAX_M, METRICS } from '#engine/vectors/options.ts';
+import { ELEMENT_TYPES, FLOAT32 } from './element-types.ts';
 import type { VectorField } from './schema.ts';
 
 const MAX_ATTRIBUTES = 64;
@@ -9,14 +10,15 @@ export const MAX_EPSILON = 1000;
 
 export function parseVectorOptions(
   outer: ArgumentReader,
-): Omit<VectorField, 'number' | 'name' | 'identifier' | 'flags'> {
+): Omit<VectorField, 'number' | 'name' | 'identifier' | 'flags' | 'isMultiValue'> {
   const algorithm = outer.oneOf('the vector algorithm', ['FLAT', 'HNSW']);
   const reader = new ArgumentReader(outer.list('the vector attributes', MAX_ATTRIBUTES));
   const graph = { m: 16, efConstruction: 200, efRuntime: 10, epsilon: 0.01 };
+  let elementType = FLOAT32;
   let dimensions = 0;
   let metric: VectorField['metric'] | null = null;
   while (!reader.isAtEnd) {
-    if (reader.accept('TYPE')) reader.oneOf('TYPE', ['FLOAT32']);
+    if (reader.accept('TYPE')) elementType = reader.named('TYPE', ELEMENT_TYPES);
     else if (reader.accept('DIM')) dimensions = reader.integer('DIM', 1, MAX_DIMENSIONS);
     else if (reader.accept('DISTANCE_METRIC')) metric = reader.oneOf('DISTANCE_METRIC', METRICS);
     else if (reader.accept('M')) graph.m = reader.integer('M', 2, MAX_M);
@@ -34,5 +36,5 @@ export function parseVectorOptions(
       'ERR Missing mandatory parameter: a vector field needs DIM and DISTANCE_METRIC',
     );
   }
-  return { type: 'VECTOR', algorithm, dimensions, metric, ...graph };
+  return { type: 'VECTOR', algorithm, elementType, dimensions, metric, ...graph };
 }

@@ -8,9 +8,13 @@ import { Budget, MAX_DOCUMENT_BYTES } from '#storage/json/limits.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { jsonType } from '#storage/keyspace/types/json/declaration.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
+import type { Task } from '#engine/search/distributed/job.ts';
 import { Indexes } from '#engine/search/index/indexes.ts';
 import type { SearchIndex } from '#engine/search/index/search-index.ts';
-import { parseRequest } from '#engine/search/request.ts';
+import { runPage } from '#engine/search/paging.ts';
+import { type Merged, type Pass, WHOLE } from '#engine/search/plans/plan.ts';
+import { parseRequest, type Request } from '#engine/search/request.ts';
+import { decodePart, encodePart, type Part } from '#engine/search/results/part.ts';
 import type { Dialect } from '#engine/search/results/replies.ts';
 import { parseSchema } from '#engine/search/schema/parse.ts';
 import type { IndexSchema } from '#engine/search/schema/schema.ts';
@@ -86,12 +90,11 @@ export class IndexHarness extends Driver {
   call(command: string, query: string, options = '', ...rest: string[]): Reply[] {
     const args = [command, 'index', query, ...options.split(' ').filter(Boolean), ...rest];
     const request = parseRequest(args, this.schema);
-    const parts = this.shards.map((slots) =>
-      request.decode(request.encode(this.#drive(request.run(this.index, slots)))),
-    );
+    const run = (pass: Pass): Steps<Merged> => this.#runPass(request, pass);
+    const { write } = this.#drive(request.skipsRows ? runPage(run) : run(WHOLE));
     const reply = new ReplyWriter();
     reply.protocol = this.protocol;
-    complete(request.merge(parts))(reply, this.dialect, 1);
+    write(reply, this.dialect, 1);
     return readReply({ text: latin1(reply.copy()), at: 0 }) as Reply[];
   }
 
@@ -103,7 +106,14 @@ export class IndexHarness extends Driver {
     return this.search(query, `NOCONTENT LIMIT 0 10000 ${options}`, ...rest).slice(1) as string[];
   }
 
-  #drive<Result>(steps: Steps<Result>): Result {
+  *#runPass(request: Request, pass: Pass): Steps<Merged> {
+    const parts: Part[] = [];
+    for (const slots of this.shards)
+      parts.push(decodePart(complete(encodePart(yield* request.run(this.index, slots, pass)))));
+    return complete(request.merge(parts, pass));
+  }
+
+  #drive<Result>(steps: Task<Result>): Result {
     for (;;) {
       const step = steps.next();
       if (step.done) return step.value;
@@ -112,7 +122,7 @@ export class IndexHarness extends Driver {
   }
 }
 
-function readReply(input: { readonly text: string; at: number }): Reply {
+export function readReply(input: { readonly text: string; at: number }): Reply {
   const type = input.text[input.at];
   const line = input.text.slice(input.at + 1, input.text.indexOf('\r\n', input.at));
   const length = Number(line);

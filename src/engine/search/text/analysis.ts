@@ -1,13 +1,12 @@
 /** Turns text and tags into terms, in the same way for documents and queries. Strings hold one byte per character. */
-import { stem } from 'porter2';
 import { fromLatin1, latin1, text, utf8 } from '#base/bytes.ts';
 import type { IndexSchema, TagField } from '#engine/search/schema/schema.ts';
+import type { Language } from './languages.ts';
 
 /** A backslash makes the next character part of the word. */
 export const WORD_PATTERN = String.raw`(?:[\w\x80-\xff]|\\[^])+`;
 const WORDS = new RegExp(WORD_PATTERN, 'g');
 const NOT_ASCII = /[\x80-\xff]/;
-const STEMMABLE = /^[a-z]{3,64}$/;
 
 const DEFAULT_STOP_WORDS: ReadonlySet<string> = new Set(
   `a an and are as at be but by for if in into is it no not of on or such that the their then there
@@ -47,14 +46,15 @@ export function trim(bytes: string, characters = ' \t\r\n'): string {
   return bytes.slice(start, end);
 }
 
-export function wordsOf(value: string, stopWords: ReadonlySet<string>): string[] {
-  const words = lowerCase(value).match(WORDS) ?? [];
-  return words.map(withoutEscapes).filter((word) => !stopWords.has(word));
-}
-
-/** Returns the English stem of a lowercase word. */
-export function stemOf(word: string): string {
-  return STEMMABLE.test(word) ? stem(word) : word;
+export function wordsOf(
+  value: string,
+  stopWords: ReadonlySet<string>,
+  { segment }: Language,
+): string[] {
+  const runs = (lowerCase(value).match(WORDS) ?? []).map(withoutEscapes);
+  return (segment === undefined ? runs : runs.flatMap(segment)).filter(
+    (word) => !stopWords.has(word),
+  );
 }
 
 export function normalizeTag(tag: string, field: TagField): string {
@@ -79,4 +79,28 @@ export function isWithinEdits(a: string, b: string, edits: number): boolean {
     isWithinEdits(a.slice(at + 1), b.slice(at), edits - 1) ||
     isWithinEdits(a.slice(at), b.slice(at + 1), edits - 1)
   );
+}
+
+/** Tests a term against a pattern in which `*` matches any bytes, `?` one byte, and a backslash escapes. */
+export function matchesWildcards(term: string, pattern: string): boolean {
+  let afterStar = -1;
+  let starEnd = 0;
+  let at = 0;
+  for (let i = 0; i < term.length; ) {
+    const width = pattern[at] === '\\' ? 2 : 1;
+    if (pattern[at] === '*') {
+      afterStar = ++at;
+      starEnd = i;
+    } else if (pattern[at] === '?' || pattern[at + width - 1] === term[i]) {
+      at += width;
+      i++;
+    } else if (afterStar < 0) {
+      return false;
+    } else {
+      at = afterStar;
+      i = ++starEnd;
+    }
+  }
+  while (pattern[at] === '*') at++;
+  return at >= pattern.length;
 }

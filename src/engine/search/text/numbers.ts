@@ -13,7 +13,7 @@ export function parseNumber(text: string): number {
 
 /** Formats an integer in full and any other number with 12 significant digits, as RediSearch does. */
 export function formatNumber(value: number): string {
-  if (Number.isInteger(value)) return String(value);
+  if (Number.isInteger(value)) return String(Math.abs(value) < 2 ** 63 ? BigInt(value) : value);
   if (Number.isFinite(value)) return String(Number(value.toPrecision(12)));
   if (Number.isNaN(value)) return 'nan';
   return value < 0 ? '-inf' : 'inf';

@@ -23,6 +23,13 @@ export class Scanner {
     return this.#text.startsWith(token, this.#at);
   }
 
+  /** Tests a sticky pattern without consuming its match. */
+  seesMatch(pattern: RegExp): boolean {
+    this.peek();
+    pattern.lastIndex = this.#at;
+    return pattern.test(this.#text);
+  }
+
   accept(token: string): boolean {
     const isNext = this.sees(token);
     if (isNext) this.#at += token.length;

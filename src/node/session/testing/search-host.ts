@@ -21,9 +21,14 @@ export function searchHostOf(host: ShardState & UnitBoundaries): SearchHost {
     mayWrite: true,
     waitsForCommit: true,
     maxmemoryBytes: 0,
-    resultBytes: 8 << 20,
+    get resultBytes() {
+      return Math.min(8 << 20, host.limits.replyBytes / 3);
+    },
     get epoch() {
       return keyspace.rewinds;
+    },
+    get formatLevel() {
+      return host.formatLevel;
     },
     get newestBatch() {
       return host.newestBatch;

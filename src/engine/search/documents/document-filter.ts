@@ -1,0 +1,48 @@
+/** Evaluates the FILTER expression of FT.CREATE, which decides whether a key is a document of the index. */
+import { latin1 } from '#base/bytes.ts';
+import { type Expression, parseExpression } from '#engine/search/aggregate/expression.ts';
+import { isTrue } from '#engine/search/aggregate/functions.ts';
+import { SearchError } from '#engine/search/errors.ts';
+import type { Field } from '#engine/search/schema/schema.ts';
+import { type DocumentReader, IndexingError, MAX_INDEXED_BYTES } from './document-reader.ts';
+
+const KEY = '__key';
+const MAX_PROPERTIES = 16;
+
+export class DocumentFilter {
+  readonly text: string;
+  readonly #expression: Expression;
+  /** The hash field or JSON path of each column. */
+  readonly #identifiers: string[] = [];
+
+  /** Throws a {@link SearchError} if the expression is invalid. */
+  constructor(text: string, fields: readonly Field[]) {
+    const identifiers = this.#identifiers;
+    const columnOf = (name: string): number => {
+      const identifier = fields.find((field) => field.name === name)?.identifier ?? name;
+      if (!identifiers.includes(identifier) && identifiers.push(identifier) > MAX_PROPERTIES)
+        throw new SearchError(
+          `ERR the FILTER of an index can read at most ${MAX_PROPERTIES} fields`,
+        );
+      return identifiers.indexOf(identifier);
+    };
+    this.text = text;
+    this.#expression = parseExpression(text, { parameters: new Map(), columnOf });
+  }
+
+  /** Tests the open document. Throws {@link IndexingError} if the expression fails. */
+  accepts(reader: DocumentReader, key: () => string): boolean {
+    try {
+      const row = this.#identifiers.map((identifier) => {
+        if (identifier === KEY) return key();
+        const bytes = reader.load(identifier, MAX_INDEXED_BYTES);
+        return bytes === null ? null : latin1(bytes);
+      });
+      return isTrue(this.#expression(row, { bytes: 0 }));
+    } catch (error) {
+      throw error instanceof SearchError
+        ? new IndexingError({ name: 'FILTER' }, error.message)
+        : error;
+    }
+  }
+}

@@ -1,0 +1,37 @@
+/** Runs a command that skips rows in two passes, so that it loads only the fields of the rows that it returns. */
+import type { Task } from './distributed/job.ts';
+import { SearchError } from './errors.ts';
+import { type Merged, type Pass, WHOLE } from './plans/plan.ts';
+
+/** Runs one pass on all shards and merges the parts. */
+export type RunPass = (pass: Pass) => Task<Merged>;
+
+const MAX_ATTEMPTS = 3;
+/** The keys of a page travel in one request. */
+const MAX_KEY_BYTES = 1024 * 1024;
+
+/**
+ * The second pass matches, sorts and loads the page's documents again, so each row shows one state of its key. If one
+ * of them no longer matches, the page would be short, so both passes are repeated.
+ */
+export function* runPage(run: RunPass): Task<Merged> {
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
+    const ranking = yield* rank(run);
+    if (ranking === null) break;
+    const { keys = [], total } = ranking;
+    if (keys.reduce((bytes, key) => bytes + key.length + 4, 0) > MAX_KEY_BYTES) break;
+    const page = yield* run({ kind: 'load', keys, total });
+    if (page.keys?.length === keys.length) return page;
+  }
+  return yield* run(WHOLE);
+}
+
+/** Returns null on an error, because a shard of an older version refuses this pass. Any other error occurs again. */
+function* rank(run: RunPass): Task<Merged | null> {
+  try {
+    return yield* run({ kind: 'rank' });
+  } catch (error) {
+    if (error instanceof SearchError) return null;
+    throw error;
+  }
+}
