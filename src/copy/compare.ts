@@ -18,7 +18,9 @@ import { describeKey, type Difference } from './difference.ts';
 import { orNull } from '#clients/redis/errors.ts';
 import { CopyError } from './errors.ts';
 import { compareLibraries } from './functions.ts';
+import { compareDictionaries } from './indexes/dictionaries.ts';
 import { compareIndexes } from './indexes/indexes.ts';
+import { unusableSuggestions } from './indexes/suggestions.ts';
 import { DEFAULT_PARALLEL, scanKeys } from './scan.ts';
 import { compareKey, transferOf } from './values/key.ts';
 import { withoutEqualSmallKeys } from './values/small.ts';
@@ -45,6 +47,8 @@ export interface CompareOptions {
   readonly parallel?: number;
   readonly skipsIndexes?: boolean;
   readonly onProgress?: (line: string) => void;
+  /** Receives a message about data that cannot be compared. */
+  readonly onWarning?: (message: string) => void;
   /** Receives the source's keys that differ, before they are compared a second time. */
   readonly repair?: (keys: readonly Key[]) => Promise<void>;
   /** The same for the keys that only the target has. */
@@ -81,10 +85,7 @@ export async function compareSides(sides: Sides, options: CompareOptions): Promi
   const before = await observe(sides);
   for (const [name, difference] of await retrying(sides, () => compareLibraries(sides)))
     record(result, difference, `function library ${quote(name)}`);
-  if (options.skipsIndexes !== true) {
-    for (const [name, difference] of await retrying(sides, () => compareIndexes(sides)))
-      record(result, difference, `index ${quote(name)}`);
-  }
+  if (options.skipsIndexes !== true) await compareSearch(sides, options, result);
   const hasRepaired = await compareKeys(sides, options, result);
   // Without command statistics, repairs are indistinguishable from the writes of other clients.
   if (hasRepaired && before.target.writes === null) {
@@ -111,6 +112,23 @@ export async function compareSides(sides: Sides, options: CompareOptions): Promi
     ...disturbancesOf('target', before.target, after.target, foreign),
   );
   return result;
+}
+
+async function compareSearch(
+  sides: Sides,
+  { onWarning }: CompareOptions,
+  result: Comparison,
+): Promise<void> {
+  for (const [name, difference] of await retrying(sides, () => compareIndexes(sides)))
+    record(result, difference, `index ${quote(name)}`);
+  for (const [name, difference] of await retrying(sides, () =>
+    compareDictionaries(sides, onWarning),
+  ))
+    record(result, difference, `dictionary ${quote(name)}`);
+  const detail =
+    'the target cannot read it as suggestions; to accept a sorted set, add --skip-indexes';
+  for (const key of await retrying(sides, () => unusableSuggestions(sides)))
+    record(result, { kind: 'type', detail }, describeKey(key));
 }
 
 /** Returns true if it passed keys to a repair. */

@@ -13,6 +13,7 @@ import { RefusedError, ReplyError } from '#clients/redis/errors.ts';
 import { CopyError } from './errors.ts';
 import { copyLibraries } from './functions.ts';
 import { type GuardOptions, LossError, SourceGuard } from './guard.ts';
+import { copyDictionaries } from './indexes/dictionaries.ts';
 import { copyIndexes } from './indexes/indexes.ts';
 import { Journal } from './journal.ts';
 import { describeContent, preflight } from './preflight.ts';
@@ -173,9 +174,8 @@ class Copy {
       const confirm = this.#guard.begin();
       await copyLibraries(this.#sides, existing === 'mirror', confirm);
       if (skipsIndexes === true) return;
-      await copyIndexes(this.#sides, existing !== 'refuse', confirm, (message) =>
-        this.#warn(message),
-      );
+      for (const copy of [copyIndexes, copyDictionaries])
+        await copy(this.#sides, existing !== 'refuse', confirm, (message) => this.#warn(message));
     });
   }
 

@@ -494,8 +494,27 @@ test('indexes, aliases and the libraries of each primary are copied', async () =
     examples: [{ subject: 'index "docs"', detail: 'field "n" exists only in the source' }],
   });
   expect(await copy({ existing: 'replace' }, from, to)).toMatchObject(COMPLETE);
+  await run(
+    { admin },
+    'FT.SYNUPDATE docs g boy kid; FT.DICTADD slang yo sup; FT.SUGADD names ada 1',
+  );
+  expect((await compareEndpoints(from, to)).examples).toMatchObject([
+    { subject: 'index "docs"', detail: 'synonym "boy" of group "g" exists only in the source' },
+    { subject: 'dictionary "slang"', detail: 'word "sup" exists only in the source' },
+    { kind: 'missing' },
+  ]);
+  expect(await copy({ existing: 'replace' }, from, to)).toMatchObject(COMPLETE);
+  await run({ admin: copied }, 'FT.SYNUPDATE docs g goat; FT.DICTADD slang extra');
+  expect(await compareEndpoints(from, to)).toMatchObject({ different: 2 });
+  expect(await copy({ existing: 'replace' }, from, to)).toMatchObject(COMPLETE);
+  expect(await copied.call('FT.SYNDUMP', 'live')).toEqual(['boy', ['g'], 'kid', ['g']]);
+  expect(await copied.call('FT.DICTDUMP', 'slang')).toEqual(['sup', 'yo']);
   // Redis 7.0 has no search.
-  expect(await copy({}, from)).toMatchObject({ isComplete: false, missing: 1 });
+  expect((await copy({}, from)).examples).toMatchObject([
+    { subject: 'index "docs"', kind: 'missing' },
+    { subject: 'dictionary "slang"' },
+    { subject: expect.stringContaining('"names"'), kind: 'type' },
+  ]);
   expect(await copy({ skipsIndexes: true }, from)).toMatchObject(COMPLETE);
 });
 

@@ -11,6 +11,7 @@ import { follow, type Follower, run, startTestSource, untilMatch } from './follo
 import type { SourceNode } from './redis-sources.ts';
 
 const MODULE_AUX = 247;
+const MODULE_VALUE = 7;
 const PATIENTLY = { timeout: 40_000 };
 
 async function load({ client }: SourceNode, name: string, result: number): Promise<void> {
@@ -94,7 +95,25 @@ test('only the auxiliary records of search modules are skipped, and their names 
   });
 });
 
+test.each([true, false])(
+  'suggestion keys are named in an import (followed: %s)',
+  async (isFollowed) => {
+    const type = new ByteWriter();
+    writeModuleType(type, { name: 'trietype0', version: 2 });
+    const file = new RdbFile().bytes(MODULE_VALUE).string('names');
+    const bytes = file.bytes(...type.written, ITEM.unsigned, 0, ITEM.end).end();
+    const folder = { location: 'memory', read: () => Readable.from([bytes]) };
+    const options = { manifest: 'dump', expiry: 'keep', nowMs: 1 } as const;
+    expect((await openRdb(folder, ['dump'], options, isFollowed)).leftOut).toEqual([
+      '1 keys of the module type trietype0 (the suggestions of FT.SUGADD)',
+    ]);
+  },
+);
+
 type Reply = string | Reply[];
+
+const SEARCH_INFO = 'module:name=search,ver=21005\r\ncmdstat_FT.DICTADD:calls=1,failed_calls=0\r\n';
+const SYNONYMS: Reply = ['hello', ['greeting'], 'howdy', ['greeting']];
 
 function encode(reply: Reply): string {
   if (typeof reply === 'string') return `$${reply.length}\r\n${reply}\r\n`;
@@ -119,7 +138,9 @@ async function withSearch(port: number, indexes: Map<string, string[]>): Promise
     client.on('data', (chunk: Buffer) => {
       const text = chunk.toString('latin1');
       const names = Array.from(text.matchAll(/FT\.INFO\r\n.*\r\n(.*)/g), ([, name]) => name);
-      if (text.includes('modules')) client.write(encode('module:name=search,ver=21005\r\n'));
+      const dumps = text.match(/FT\.SYNDUMP/g) ?? [];
+      if (text.includes('modules')) client.write(encode(SEARCH_INFO));
+      else if (dumps.length > 0) client.write(dumps.map(() => encode(SYNONYMS)).join(''));
       else if (text.includes('FT._LIST')) client.write(encode([...indexes.keys()]));
       else if (names.length > 0) client.write(names.map((name) => encode(infoOf(name))).join(''));
       else upstream.write(chunk);
@@ -130,24 +151,24 @@ async function withSearch(port: number, indexes: Map<string, string[]>): Promise
   return (server.address() as AddressInfo).port;
 }
 
-test('the indexes of the source are created, changed and dropped, and an unsupported one is named', async () => {
+test('the indexes of the source are created with their synonyms, changed and dropped, and omissions are named', async () => {
   const source = await startTestSource({});
   const [primary] = source.primaries;
   const text = 'identifier t attribute t type TEXT WEIGHT 1';
   const vector =
     'identifier v attribute v type VECTOR algorithm FLAT data_type FLOAT32 dim 2 distance_metric L2';
   const indexes = new Map([
-    ['docs', [text, vector]],
-    ['places', ['identifier g attribute g type GEO']],
+    ['docs', [text, vector, 'identifier g attribute g type GEO']],
+    ['places', ['identifier g attribute g type GEOSHAPE coord_system SPHERICAL']],
   ]);
   await run(primary, 'HSET doc:1 t hello');
   const port = await withSearch(primary.port, indexes);
   const target = await follow({ ...source, config: { ...source.config, port } });
   const search = async (index: string): Promise<string> =>
-    (await target.call('FT.SEARCH', index, 'hello', 'NOCONTENT'))[0];
+    (await target.call('FT.SEARCH', index, 'howdy', 'NOCONTENT'))[0];
   await expect.poll(() => search('docs'), PATIENTLY).toContain('doc:1');
   expect(target.status()?.findings).toMatchObject([
-    { code: 'IndexesSkipped', message: expect.stringContaining('places (') },
+    { code: 'IndexesSkipped', message: expect.stringMatching(/places \(.*spelling dictionaries/) },
   ]);
 
   await run(primary, 'HSET doc:2 v malformed');

@@ -403,6 +403,7 @@ export const MODULES: Record<string, Module> = {
       '#storage/following',
       '#storage/keyspace/databases.ts',
       '#storage/keyspace/effects/effects.ts',
+      '#storage/keyspace/index-catalog.ts',
       'node:',
     ],
   },

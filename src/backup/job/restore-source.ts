@@ -15,7 +15,7 @@ import {
   type RdbContent,
   RdbCorruptError,
 } from '#backup/convert/rdb/rdb.ts';
-import { SEARCH_MODULE_TYPES } from '#backup/convert/rdb/search-names.ts';
+import { REDISEARCH_SUGGESTIONS, SEARCH_MODULE_TYPES } from '#backup/convert/rdb/search-names.ts';
 import type { Resharder, SourceHead } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
 import { DATABASE_COUNT } from '#storage/keyspace/databases.ts';
@@ -203,7 +203,7 @@ function describeLeftOut(
   const ofModules = lost.map(({ type, keys }) =>
     keys === 0
       ? `the auxiliary data of the module type ${type}`
-      : `${keys} keys of the module type ${type}`,
+      : `${keys} keys of the module type ${type}${type === REDISEARCH_SUGGESTIONS ? ' (the suggestions of FT.SUGADD)' : ''}`,
   );
   return [...ofModules, ...(isFollowed ? visibleOmissions : omissions)];
 }

@@ -5,6 +5,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import { encodeManifest } from '#protocol/backup/manifest.ts';
 import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { loadableBytes } from '#protocol/config/budget.ts';
+import { Resharder } from '#backup/convert/reshard.ts';
+import { ByteWriter } from '#base/bytes.ts';
+import { readVersion } from '#storage/snapshot/format.ts';
 import { storedCatalog } from '#engine/search/catalog/catalog.ts';
 import { folderAt, lastReport, makeBackup } from './testing/made-backup.ts';
 
@@ -60,6 +63,25 @@ test.each([
     expect(await restoreInto(path, object, MAXMEMORY_BYTES)).toMatchObject(end);
   },
 );
+
+test('a catalog from a shard of format level 7 makes every new file unreadable at level 6', () => {
+  const files = [new ByteWriter(), new ByteWriter()];
+  const shards = files.map((file, at) => ({
+    clusterId: 'id',
+    name: `000${at + 1}`,
+    slots: [[8192 * at, 8192 * at + 8191] as const],
+    voters: ['member'],
+    emit: (bytes: Uint8Array) => file.raw(bytes),
+  }));
+  const indexes = [{ id: 1, name: 'places', aliases: [], args: ['SCHEMA', 'g', 'GEO'] }];
+  const indexCatalog = storedCatalog(1, { indexes, changeIds: [] });
+  new Resharder(shards, [
+    { shardTimeMs: 1, formatLevel: 6 },
+    { shardTimeMs: 1, formatLevel: 7, indexCatalog },
+  ]).finish();
+  // Members of level 6 refuse a version above 7.
+  expect(files.map(({ written }) => readVersion(written))).toEqual([8, 8]);
+});
 
 test('a backup that needed less memory than its files, as streams do, fits the same memory', async () => {
   const path = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));

@@ -14,11 +14,24 @@ test.each<[string, Value, string]>([
       'index_definition',
       [...words('key_type JSON filter @n>1 language_field __language prefixes'), ['']],
       'attributes',
-      [words('identifier $.m attribute m type TEXT WEIGHT 2 SORTABLE NOSTEM')],
+      [
+        words('identifier $.m attribute m type TEXT WEIGHT 2 SORTABLE NOSTEM'),
+        words('identifier j attribute j type TAG SEPARATOR '),
+      ],
       'stopwords_list',
       [],
     ],
-    'ON JSON FILTER @n>1 STOPWORDS 0 SCHEMA $.m AS m TEXT WEIGHT 2 NOSTEM SORTABLE',
+    'ON JSON FILTER @n>1 LANGUAGE_FIELD __language STOPWORDS 0 SCHEMA $.m AS m TEXT WEIGHT 2 NOSTEM SORTABLE j AS j TAG',
+  ],
+  [
+    'RediSearch with a score of 0',
+    [
+      'index_options',
+      words('NOFREQS NOOFFSETS NOHL'),
+      ...HASHES,
+      [words('identifier t attribute t type TEXT WEIGHT 0.10000000000000001')],
+    ],
+    'ON HASH PREFIX 1 doc: SCORE 0 NOOFFSETS NOHL NOFREQS SCHEMA t AS t TEXT WEIGHT 0.1',
   ],
   [
     'RediSearch 2.10',
@@ -26,7 +39,6 @@ test.each<[string, Value, string]>([
       ...HASHES,
       [
         words('identifier g attribute h type TAG SEPARATOR | CASESENSITIVE SORTABLE UNF'),
-        words('identifier j attribute j type TAG SEPARATOR '),
         words(
           `${VECTOR} algorithm HNSW data_type FLOAT32 dim 2 distance_metric L2 M 8 ef_construction 50`,
         ),
@@ -34,7 +46,7 @@ test.each<[string, Value, string]>([
       'stopwords_list',
       ['foo', 'bar'],
     ],
-    'ON HASH PREFIX 1 doc: STOPWORDS 2 bar foo SCHEMA g AS h TAG SEPARATOR | CASESENSITIVE SORTABLE UNF j AS j TAG ' +
+    'ON HASH PREFIX 1 doc: STOPWORDS 2 bar foo SCHEMA g AS h TAG SEPARATOR | CASESENSITIVE SORTABLE UNF ' +
       'v AS v VECTOR HNSW 10 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 M 8 EF_CONSTRUCTION 50',
   ],
   [

@@ -15,6 +15,8 @@ export interface Definition {
   /** The arguments before SCHEMA. */
   readonly options: readonly string[];
   readonly fields: readonly Field[];
+  /** Only Holdfast reports PHONETIC, so only its replies show that a field lacks the option. */
+  readonly reportsPhonetic: boolean;
 }
 
 /** In the order that RediSearch requires. */
@@ -33,11 +35,18 @@ const OPTIONS: ReadonlyMap<string, string> = new Map([
 const INDEX_OPTIONS = [
   ['filter', 'FILTER', ''],
   ['default_language', 'LANGUAGE', 'english'],
-  ['language_field', 'LANGUAGE_FIELD', '__language'],
+  ['language_field', 'LANGUAGE_FIELD', ''],
   ['default_score', 'SCORE', '1'],
-  ['score_field', 'SCORE_FIELD', '__score'],
-  ['payload_field', 'PAYLOAD_FIELD', '__payload'],
+  ['score_field', 'SCORE_FIELD', ''],
+  ['payload_field', 'PAYLOAD_FIELD', ''],
 ] as const;
+const INDEX_FLAGS = ['MAXTEXTFIELDS', 'NOOFFSETS', 'NOHL', 'NOFIELDS', 'NOFREQS'];
+/** Servers print these with different numbers of digits. */
+const FRACTIONS = ['SCORE', 'WEIGHT', 'EPSILON'];
+
+function normalized(option: string, value: string): string {
+  return value !== '' && FRACTIONS.includes(option) ? String(Number(value)) : value;
+}
 
 function listOf(value: Value | undefined): Value[] {
   return Array.isArray(value) ? value : [];
@@ -63,6 +72,11 @@ export function definitionOf(reply: Value): Definition {
   const given = listOf(index.get('prefixes') ?? index.get('key_prefixes')).map(textOf);
   const prefixes = given.includes('') ? [] : given;
   const stopWords = info.get('stopwords_list') ?? info.get('stop_words');
+  const flags = listOf(info.get('index_options')).map(textOf);
+  // NOOFFSETS implies NOHL, and RediSearch reports both.
+  if (flags.includes('NOOFFSETS')) flags.push('NOHL');
+  // RediSearch omits a score of 0.
+  if (info.has('index_options') && !index.has('default_score')) index.set('default_score', '0');
   const counted = (name: string, words: string[]): string[] => [
     name,
     String(words.length),
@@ -73,12 +87,18 @@ export function definitionOf(reply: Value): Definition {
     textOf(index.get('key_type')),
     ...(prefixes.length === 0 ? [] : counted('PREFIX', prefixes)),
     ...INDEX_OPTIONS.flatMap(([reported, name, fallback]) => {
-      const value = textOf(index.get(reported));
+      const value = normalized(name, textOf(index.get(reported)));
       return value === '' || value === fallback ? [] : [name, value];
     }),
+    ...INDEX_FLAGS.filter((flag) => flags.includes(flag)),
     ...(Array.isArray(stopWords) ? counted('STOPWORDS', stopWords.map(textOf)) : []),
   ];
-  return { options, fields: listOf(info.get('attributes') ?? info.get('fields')).map(fieldOf) };
+  return {
+    options,
+    fields: listOf(info.get('attributes') ?? info.get('fields')).map(fieldOf),
+    // Holdfast lists the fields in the forms of both RediSearch and MemoryDB.
+    reportsPhonetic: info.has('attributes') && info.has('fields'),
+  };
 }
 
 /** A field starts with three labeled values. Options and flags follow, and some servers nest them. */
@@ -93,14 +113,13 @@ function fieldOf(reply: Value): Field {
       const option = OPTIONS.get(word);
       if (Array.isArray(item)) read(item);
       else if (option !== undefined && typeof next === 'string')
-        options.set(option, textOf(items[++i]));
+        options.set(option, normalized(option, textOf(items[++i])));
       // Valkey reports a flag with underscores and the value 0 or 1. MemoryDB reports all flags in one string.
       else if (next !== '0')
         for (const flag of word.replaceAll('_', '').split(' ')) flags.add(flag);
     }
   };
   read(rest);
-  if (options.get('SEPARATOR') === '') options.delete('SEPARATOR');
   return {
     identifier: textOf(identifier),
     name: textOf(name) || textOf(identifier),
@@ -112,10 +131,13 @@ function fieldOf(reply: Value): Field {
 
 /** Returns the arguments of FT.CREATE that follow the name. */
 export function createArguments({ options, fields }: Definition): string[] {
+  // JSON tags have no separator by default, and RediSearch refuses an empty one.
+  const isDefault = (name: string, value: string): boolean =>
+    name === 'SEPARATOR' && value === '' && options[1] === 'JSON';
   const schema = fields.flatMap((field) => {
     // The coordinate system has no keyword.
     const words = [...field.options]
-      .filter(([name]) => name !== 'ALGORITHM')
+      .filter(([name, value]) => name !== 'ALGORITHM' && !isDefault(name, value))
       .flat()
       .filter((word) => word !== 'COORD_SYSTEM');
     const vector =
@@ -127,15 +149,24 @@ export function createArguments({ options, fields }: Definition): string[] {
 
 /** Returns null if the definitions agree in everything that both servers report. */
 export function definitionDifference(source: Definition, target: Definition): string | null {
-  const [expected, actual] = [source, target].map(({ options }) => options.join(' '));
+  // RediSearch sets MAXTEXTFIELDS by itself for a wide schema.
+  const [expected, actual] = [source, target].map(({ options }) =>
+    options.filter((option) => option !== 'MAXTEXTFIELDS').join(' '),
+  );
   if (expected !== actual) return contrast(quote(expected), quote(actual));
   for (const { name } of [...source.fields, ...target.fields]) {
     const [a, b] = [source, target].map(({ fields }) => fields.find((one) => one.name === name));
     if (a === undefined || b === undefined)
       return `field ${quote(name)} exists only in the ${a === undefined ? 'target' : 'source'}`;
-    const shared = [...a.options.keys()].filter((option) => b.options.has(option));
+    const reports = ({ reportsPhonetic }: Definition, field: Field, option: string): boolean =>
+      field.options.has(option) || (option === 'PHONETIC' && reportsPhonetic);
+    const shared = [...new Set([...a.options.keys(), ...b.options.keys()])].filter(
+      (option) => reports(source, a, option) && reports(target, b, option),
+    );
     const [first, second] = [a, b].map(({ identifier, type, options, flags }) => {
-      const settings = shared.map((option) => `${option} ${options.get(option)}`);
+      const settings = shared.flatMap((option) =>
+        options.has(option) ? [`${option} ${options.get(option)}`] : [],
+      );
       return [identifier, type, ...settings, ...flags].join(' ');
     });
     if (first !== second) return `field ${quote(name)} is ${contrast(quote(first), quote(second))}`;

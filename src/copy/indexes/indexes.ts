@@ -1,4 +1,4 @@
-/** Compares and re-creates search indexes and their aliases. Indexes that only the target has are ignored. */
+/** Compares and re-creates search indexes, aliases and synonyms. Indexes that only the target has are ignored. */
 import { quote } from '#base/printable.ts';
 import type { Client, Sides } from '#copy/client/client.ts';
 import { type Command, pairsOf, type Value } from '#clients/redis/connection.ts';
@@ -12,10 +12,12 @@ import {
   definitionOf,
   indexNameOf,
 } from '#clients/redis/index-definition.ts';
+import { type Synonyms, synonymsOf } from '#clients/redis/word-lists.ts';
 
 interface Index {
   readonly definition: Definition;
   readonly aliases: readonly string[];
+  readonly synonyms: Synonyms;
 }
 
 async function indexesOf(client: Client): Promise<Map<string, Index>> {
@@ -33,6 +35,9 @@ async function indexesOf(client: Client): Promise<Map<string, Index>> {
       indexes.set(name, {
         definition: definitionOf(await client.call<Value>(address, 0, ['FT.INFO', name])),
         aliases: pairsOf(pairs ?? []).flatMap(([alias, index]) => (index === name ? [alias] : [])),
+        synonyms: synonymsOf(
+          await ifSupported(client.call<Value>(address, 0, ['FT.SYNDUMP', name])),
+        ),
       });
     }
   }
@@ -46,6 +51,21 @@ interface IndexPair {
   /** Null if the target has the same definition. */
   readonly difference: Difference | null;
   readonly missingAliases: readonly string[];
+  readonly missingSynonyms: Synonyms;
+}
+
+/** Returns the words of each group that `other` lacks. */
+function synonymsBeyond(synonyms: Synonyms, other: Synonyms): Synonyms {
+  const known = new Map(other);
+  return synonyms
+    .map(([id, words]) => [id, [...new Set(words).difference(new Set(known.get(id)))]] as const)
+    .filter(([, words]) => words.length > 0);
+}
+
+function describeSynonyms(synonyms: Synonyms, side: keyof Sides): string | null {
+  if (synonyms.length === 0) return null;
+  const [[id, [word]]] = synonyms;
+  return `synonym ${quote(word)} of group ${quote(id)} exists only in the ${side}`;
 }
 
 async function pairIndexes({ source, target }: Sides): Promise<IndexPair[]> {
@@ -54,32 +74,45 @@ async function pairIndexes({ source, target }: Sides): Promise<IndexPair[]> {
   const actual = await indexesOf(target);
   const [{ address }] = target.topology.primaries;
   const pairs: IndexPair[] = [];
-  for (const [name, { definition, aliases }] of expected) {
-    const other = actual.get(name)?.definition;
-    const detail = other === undefined ? null : definitionDifference(definition, other);
+  for (const [name, { definition, aliases, synonyms }] of expected) {
+    const other = actual.get(name);
+    // No command removes a synonym, so an extra one requires a new index.
+    const detail =
+      other === undefined
+        ? null
+        : (definitionDifference(definition, other.definition) ??
+          describeSynonyms(synonymsBeyond(other.synonyms, synonyms), 'target'));
     if (other === undefined || detail !== null) {
       const difference: Difference =
         detail === null ? { kind: 'missing' } : { kind: 'value', detail };
-      pairs.push({ name, definition, difference, missingAliases: aliases });
+      pairs.push({
+        name,
+        definition,
+        difference,
+        missingAliases: aliases,
+        missingSynonyms: synonyms,
+      });
       continue;
     }
     const infos = await Promise.all(
       aliases.map((alias) => orNull(target.call<Value>(address, 0, ['FT.INFO', alias]))),
     );
     const missingAliases = aliases.filter((_, at) => indexNameOf(infos[at]) !== name);
-    pairs.push({ name, definition, difference: null, missingAliases });
+    const missingSynonyms = synonymsBeyond(synonyms, other.synonyms);
+    pairs.push({ name, definition, difference: null, missingAliases, missingSynonyms });
   }
   return pairs;
 }
 
 export async function compareIndexes(sides: Sides): Promise<Map<string, Difference>> {
   const differences = new Map<string, Difference>();
-  for (const { name, difference, missingAliases } of await pairIndexes(sides)) {
+  for (const { name, difference, missingAliases, missingSynonyms } of await pairIndexes(sides)) {
+    const detail =
+      missingAliases.length > 0
+        ? `alias ${quote(missingAliases[0])} exists only in the source`
+        : describeSynonyms(missingSynonyms, 'source');
     if (difference !== null) differences.set(name, difference);
-    else if (missingAliases.length > 0) {
-      const detail = `alias ${quote(missingAliases[0])} exists only in the source`;
-      differences.set(name, { kind: 'value', detail });
-    }
+    else if (detail !== null) differences.set(name, { kind: 'value', detail });
   }
   return differences;
 }
@@ -96,7 +129,7 @@ export async function copyIndexes(
   const call = (...command: Command): Promise<string> => target.call(address, 0, command);
   const pairs = await pairIndexes(sides);
   await confirm();
-  for (const { name, definition, difference, missingAliases } of pairs) {
+  for (const { name, definition, difference, missingAliases, missingSynonyms } of pairs) {
     const differs = difference?.kind === 'value';
     if (differs && !replaces) continue;
     try {
@@ -104,6 +137,7 @@ export async function copyIndexes(
       if (difference !== null) await call('FT.CREATE', name, ...createArguments(definition));
       for (const alias of missingAliases)
         await call(replaces ? 'FT.ALIASUPDATE' : 'FT.ALIASADD', alias, name);
+      for (const [id, words] of missingSynonyms) await call('FT.SYNUPDATE', name, id, ...words);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
       warn(`cannot create index ${quote(name)}: ${error.message}; to omit it, add --skip-indexes`);

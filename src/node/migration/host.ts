@@ -69,6 +69,8 @@ export interface MigrationHost {
   takeScripts(scripts: Uint8Array): void;
   /** Returns the encoded catalog of search indexes, or null while its last change is uncommitted. */
   committedCatalog(): Uint8Array | null;
+  /** The format level that the target needs for the catalog; 0 if every target can read it or ignores it. */
+  readonly catalogLevel: number;
   /** Installs the catalog if it is newer than this shard's. */
   takeCatalog(catalog: Uint8Array): void;
   /** Sends a frame to the primary of `shard`. Returns false if no primary is known. */

@@ -58,3 +58,28 @@ test.for([32_000, 1 << 20])(
     ]);
   },
 );
+
+test.each([
+  [6, 'shard 0001 has members of an older version, which cannot store the search indexes', false],
+  [7, '', true],
+])(
+  'a catalog of level 7 is offered only to a target that reads it (level %i)',
+  (formatLevel, failure, isSent) => {
+    const { host, apply, proposed, sent } = testHost(true);
+    const slotExport = new SlotExport(
+      { ...host, catalogLevel: 7 },
+      { first: 0, last: 9, to: '0001' },
+      0,
+    );
+    slotExport.run(0);
+    apply(proposed[0]);
+    slotExport.run(0);
+    slotExport.receive({ type: 'taken', ...NAME, formatLevel, pieces: 0 }, 0);
+    for (let nowMs = 0; nowMs <= 1000; nowMs += 200) {
+      slotExport.run(nowMs);
+      slotExport.receive({ type: 'digested', ...NAME, pieces: 0 }, nowMs);
+    }
+    expect(slotExport.failure).toBe(failure);
+    expect(sent.some(({ type }) => type === 'prepare')).toBe(isSent);
+  },
+);

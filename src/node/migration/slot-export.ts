@@ -249,14 +249,21 @@ export class SlotExport {
     return load.subarray(0, piece.length);
   }
 
+  /** A target that cannot parse the catalog would have no search indexes. */
+  #abortsForOlderTarget(): boolean {
+    const level = this.#targetFormatLevel;
+    const lacksKeys = (this.#copy?.formatLevel ?? 0) > level;
+    if (!lacksKeys && this.#host.catalogLevel <= level) return false;
+    const content = lacksKeys ? 'these keys' : 'the search indexes';
+    this.#abort(
+      `shard ${this.slice.to} has members of an older version, which cannot store ${content}`,
+    );
+    return true;
+  }
+
   #sendPieces(nowMs: number): void {
     const { committedBatch } = this.#host;
-    if ((this.#copy?.formatLevel ?? 0) > this.#targetFormatLevel) {
-      this.#abort(
-        `shard ${this.slice.to} has members of an older version, which cannot store these keys`,
-      );
-      return;
-    }
+    if (this.#abortsForOlderTarget()) return;
     // Retransmit if no piece has been acknowledged for a while.
     if (this.#sent > 0 && nowMs - this.#takenMs > RETRANSMIT_MS) this.#sent = 0;
     while (this.#sent < this.#pieces.length) {
@@ -317,7 +324,7 @@ export class SlotExport {
     const { first, last } = this.slice;
     if (nowMs - this.#sentMs < RETRANSMIT_MS && this.#isPrepared) return;
     const indexCatalog = this.#host.committedCatalog();
-    if (indexCatalog === null) return;
+    if (indexCatalog === null || this.#abortsForOlderTarget()) return;
     if (!this.#isPrepared) this.#sentMs = Number.NEGATIVE_INFINITY;
     this.#isPrepared = true;
     const { keys, shardTimeMs } = this.#host;

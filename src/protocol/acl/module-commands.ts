@@ -1,6 +1,7 @@
 /** Lists the commands that Redis and Valkey provide as modules, in the notation of redis-commands.ts. */
 export const MODULE_TABLE = `
 ft._aliaslist 1 read,slow,search
+ft._dictlist 1 read,slow,search
 ft._list 1 read,slow,search
 ft.aggregate -3 read,slow,search
 ft.aliasadd 3 write,slow,search

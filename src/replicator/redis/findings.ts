@@ -59,6 +59,7 @@ export function evaluate(
       ...checkOptions(shard),
     ]),
     ...checkCommands(shards, target),
+    ...checkSuggestions(shards),
     ...checkSize(shards, target, spoolBytes),
   ];
   return [...Map.groupBy(findings, ({ code }) => code).values()].map(([first]) => first);
@@ -192,6 +193,16 @@ function* checkCommands(
       yield error(code, `${fault}; set engineVersion to "7.3"`);
     else yield error(code, `${fault}; change them, then run CONFIG RESETSTAT on the source`);
   }
+}
+
+/** The target has the commands, but cannot read the keys that RediSearch creates with them. */
+function* checkSuggestions(shards: readonly InspectedShard[]): Generator<Finding> {
+  const names = shards.flatMap(({ commands }) => commands.map(({ name }) => name));
+  if (!names.some((name) => name.startsWith('ft.sug'))) return;
+  yield (names.includes('ft.sugadd') ? error : warning)(
+    'SuggestionsInUse',
+    'clients of the source use suggestions, whose keys (module type trietype0) and writes stop the following; delete these keys, run CONFIG RESETSTAT on the source, and add the suggestions again after the promotion',
+  );
 }
 
 function* checkSize(

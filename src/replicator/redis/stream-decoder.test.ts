@@ -81,6 +81,9 @@ test.each([
   'XGROUP NEW b',
   'FT.DROPINDEX i DD',
   'FT.DROP i',
+  'FT.SUGADD b word 1',
+  'FT.SUGDEL b word',
+  'FT.DEL i b',
 ])('%s stops the following', (command) => {
   expect(() => decode(encode(command))).toThrow('cannot replicate');
 });
@@ -102,6 +105,10 @@ test.each([
   'FT._DROPINDEXIFX i _FORCEKEEPDOCS',
   'FT.DROPINDEX i',
   'FT._ALIASDELIFX a',
+  'FT.SYNUPDATE i g a b',
+  '_FT.SYNUPDATE i g a b',
+  '_FT.DICTADD d a',
+  'FT.DICTDEL d a',
 ])('%s changes only indexes', (command) => {
   expect(decode(encode(command)).map(([route]) => route)).toEqual([ROUTE_INDEXES]);
 });

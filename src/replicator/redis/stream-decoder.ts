@@ -29,6 +29,8 @@ const WITHOUT_DATA = new Set(['PING', 'REPLCONF', 'PUBLISH', 'SPUBLISH', 'SCRIPT
 const SLOT_MIGRATION = new Set(['RESTORE-ASKING', 'CLUSTER', 'TRIMSLOTS']);
 /** Search modules replicate variants, such as `_FT._CREATEIFNX`. */
 const INDEX_CHANGE = /^_?FT\._?(?:CREATE|ALTER|ALIAS(?:ADD|UPDATE|DEL)|INTERNAL_UPDATE)(?:IFN?X)?$/;
+/** The replicator reads synonyms with the indexes, and warns about dictionaries. */
+const WORD_LIST_CHANGE = /^_?FT\.(?:SYNUPDATE|DICTADD|DICTDEL)$/;
 const INDEX_DROP = /^_?FT\._?DROP(INDEX)?(?:IFX)?$/;
 const BUFFER_BYTES = 2 ** 20;
 
@@ -119,7 +121,9 @@ export class StreamDecoder {
     const entry = command?.subcommand(args) ?? command;
     // PFCOUNT is replicated because it updates the cached cardinality.
     const changesKeys = entry?.hasKeys === true && (entry.isWrite || entry.name === 'pfcount');
-    if (changesKeys && entry.name !== 'restore-asking') return this.#slotOf(entry, args);
+    // The suggestions of RediSearch are another type than Holdfast's, and it replicates FT.DEL as DEL.
+    if (changesKeys && entry.name !== 'restore-asking' && entry.spec.group !== 'search')
+      return this.#slotOf(entry, args);
     return this.#routeByName((command?.name ?? args.text(0)).toUpperCase(), args);
   }
 
@@ -175,7 +179,7 @@ function firstKeyAt(entry: CommandEntry, args: Arguments): number {
 /** Current versions replicate the deletion of an index's documents separately, as DEL commands. */
 function changesOnlyIndexes(name: string, args: Arguments): boolean {
   const drop = INDEX_DROP.exec(name);
-  if (drop === null) return INDEX_CHANGE.test(name);
+  if (drop === null) return INDEX_CHANGE.test(name) || WORD_LIST_CHANGE.test(name);
   const option = args.count > 2 ? args.text(2).toUpperCase() : '';
   return option.endsWith('KEEPDOCS') || (drop.at(1) !== undefined && option !== 'DD');
 }

@@ -9,6 +9,8 @@ import { Piece } from '#storage/rdb/piece.ts';
 export const REDISEARCH_INDEXES = 'ft_index0';
 /** The auxiliary records of these module types hold only indexes and spelling dictionaries. */
 export const SEARCH_MODULE_TYPES = [REDISEARCH_INDEXES, 'scdtype00', 'Vk-Search'];
+/** The type of the keys that FT.SUGADD creates in RediSearch. */
+export const REDISEARCH_SUGGESTIONS = 'trietype0';
 
 const MAX_NAME_BYTES = 256;
 const MAX_NAMES = 16_384;

@@ -42,7 +42,10 @@ function flagsOf(side: Side): Flags {
 export const SIDE_OPTIONS: Flags = {
   ...flagsOf('source'),
   ...flagsOf('target'),
-  'skip-indexes': { type: 'boolean', help: 'Neither create nor compare search indexes.' },
+  'skip-indexes': {
+    type: 'boolean',
+    help: 'Neither create nor compare search indexes, synonyms and spelling dictionaries.',
+  },
   parallel: {
     type: 'string',
     value: 'N',

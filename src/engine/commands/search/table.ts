@@ -4,6 +4,7 @@ import { ftAliasadd, ftAliasdel, ftAliaslist, ftAliasupdate } from './aliases.ts
 import { ftConfig } from './config.ts';
 import { ftAlter, ftCreate, ftDropindex, ftList } from './definitions.ts';
 import { ftDel } from './delete-document.ts';
+import { ftDictlist } from './dictionary-list.ts';
 import { ftInfo } from './info.ts';
 import {
   ftAggregate,
@@ -34,6 +35,7 @@ export const SEARCH_COMMANDS: readonly CommandSpec[] = [
   ftDictadd,
   ftDictdel,
   ftDictdump,
+  ftDictlist,
   ftDropindex,
   ftExplain,
   ftExplaincli,

@@ -64,6 +64,7 @@ export function testHost(isSure: boolean, digesting: Digesting = { step: () => t
     proposePiece: () => 0,
     codeFor: () => ({ libraries: new Uint8Array(0), scripts: new Uint8Array(0) }),
     committedCatalog: () => new Uint8Array(0),
+    catalogLevel: 0,
     takeCatalog: none,
     takeScripts: none,
     takeLibraries: none,

@@ -1,6 +1,11 @@
 /** Connects slot migration (`#node/migration`) to this member's Raft core, keyspace, clients and gossip. */
 import type { SlotMap } from '#node/cluster/slot-map.ts';
-import { CATALOG_LEVEL, installCatalog } from '#storage/keyspace/index-catalog.ts';
+import { formatLevelOf } from '#engine/search/schema/parse.ts';
+import {
+  CATALOG_LEVEL,
+  EXTENDED_CATALOG_LEVEL,
+  installCatalog,
+} from '#storage/keyspace/index-catalog.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { decodeLibraries, encodeLibraries } from '#storage/keyspace/libraries.ts';
 import { mergeScripts, SCRIPTS_LEVEL } from '#storage/keyspace/stored-scripts.ts';
@@ -39,6 +44,7 @@ interface MigratingMember
     | 'following'
     | 'maxmemoryBytes'
     | 'migrationWaiters'
+    | 'search'
     | 'newestBatch'
     | 'search'
   >;
@@ -199,6 +205,16 @@ export class SlotMigration implements MigrationHost {
   committedCatalog(): Uint8Array | null {
     const { all, uncommittedBatch } = this.keys.indexCatalog;
     return uncommittedBatch === 0 ? encodeLibraries(all) : null;
+  }
+
+  get catalogLevel(): number {
+    const { indexes, dictionaries } = this.#member.host.search.catalog;
+    const isExtended =
+      dictionaries.length > 0 ||
+      indexes.some(
+        ({ schema }) => schema.synonyms.length > 0 || formatLevelOf(schema) > CATALOG_LEVEL,
+      );
+    return isExtended ? EXTENDED_CATALOG_LEVEL : 0;
   }
 
   takeCatalog(encoded: Uint8Array): void {
