@@ -6,6 +6,8 @@ export interface AllocationCase {
   readonly name: string;
   /** The user's permissions. Defaults to all permissions. */
   readonly accessString?: string;
+  /** Selects the commands of this engine version instead of those of 7.2. */
+  readonly engineVersion?: '7.3';
   readonly before: readonly (readonly string[])[];
   /** Returns the arguments of command number `i`. */
   readonly command: (i: number) => readonly string[];
@@ -20,6 +22,7 @@ const NOTHING = 24;
 /** A time in milliseconds is not a small integer, so V8 allocates 16 bytes for it in each call that is not inlined. */
 const TIMES = 80;
 
+const START_HOTKEYS = ['HOTKEYS', 'START', 'METRICS', '2', 'CPU', 'NET'];
 const KEYS = 64;
 const VALUE = 'v'.repeat(64);
 
@@ -162,5 +165,19 @@ export const CASES: readonly AllocationCase[] = [
         ? ['XADD', 'stream', '*', 'field', VALUE]
         : ['XREADGROUP', 'GROUP', 'group', 'consumer', 'COUNT', '1', 'STREAMS', 'stream', '>'],
     maxBytes: TIMES + NOTHING,
+  },
+  {
+    name: 'GET after HOTKEYS STOP',
+    engineVersion: '7.3',
+    before: [START_HOTKEYS, ['GET', 'key'], ['HOTKEYS', 'STOP']],
+    command: (i) => ['GET', key(i)],
+    maxBytes: NOTHING,
+  },
+  {
+    name: 'GET while HOTKEYS measures',
+    engineVersion: '7.3',
+    before: [START_HOTKEYS],
+    command: (i) => ['GET', key(i)],
+    maxBytes: TIMES,
   },
 ];

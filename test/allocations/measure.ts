@@ -4,6 +4,8 @@
  * measurement.
  */
 import { invariant } from '#base/invariant.ts';
+import { CommandIndex } from '#engine/commands/command-index.ts';
+import { admittedCommands } from '#engine/commands/table.ts';
 import type { Session } from '#node/session/session.ts';
 import { Session as RealSession } from '#node/session/session.ts';
 import { OPEN_USER, request, TestConnection, TestHost } from '#node/session/testing/host.ts';
@@ -53,13 +55,15 @@ function concat(parts: readonly Uint8Array[]): Uint8Array {
 
 function measure({
   accessString = OPEN_USER.accessString,
+  engineVersion,
   before,
   command,
 }: (typeof CASES)[number]): number {
   const { gc } = globalThis;
   invariant(gc !== undefined, 'started with --expose-gc');
   const sink = new Sink(1);
-  const session = new RealSession(sink, new Host([{ ...OPEN_USER, accessString }]));
+  const commands = engineVersion && new CommandIndex(admittedCommands(false, engineVersion));
+  const session = new RealSession(sink, new Host([{ ...OPEN_USER, accessString }], commands));
   const prepared = concat(before.map((words) => request(...words)));
   session.feed(prepared, 0, prepared.length);
   const chunks = Array.from({ length: PIPELINE }, (_, chunk) =>

@@ -7,6 +7,7 @@ import type { SearchService } from '#engine/search/distributed/service.ts';
 import type { CommandIndex } from './command-index.ts';
 import type { FunctionsPort } from './scripting/functions-port.ts';
 import type { ScriptsPort } from './scripting/scripts-port.ts';
+import type { HotKeys } from './server/hot-keys/tracker.ts';
 import type { InfoCommandStatistics, InfoData } from './server/info-data.ts';
 import type { ServerSettings } from './server/settings.ts';
 import type { SlowCommands } from './server/slow-commands.ts';
@@ -107,6 +108,7 @@ export interface NodePort {
   reportsPrimary?(command: string, session: SessionPort): boolean;
   /** The slow log and latency events of this member. */
   readonly slowCommands: SlowCommands;
+  readonly hotKeys: HotKeys;
   /** Returns this member's role, and the addresses of its primary or replicas for the clients of `listener`. */
   replication(listener: string): InfoData['replication'];
   /** The time of this member's last snapshot, or of its start if it has created none, in Unix seconds. */

@@ -14,6 +14,7 @@ import { hscanWithNoValues } from './hash/hscan.ts';
 import { hsetex } from './hash/hsetex.ts';
 import { hexpiretime, hpexpiretime, hpttl, httl } from './hash/httl.ts';
 import { laterScript } from './scripting/script.ts';
+import { hotkeys } from './server/hot-keys/hotkeys.ts';
 import { zscanWithNoScores } from './sorted-set/zscan.ts';
 import type { CommandSpec } from './spec.ts';
 import { xackdel } from './stream/xackdel.ts';
@@ -30,6 +31,7 @@ export const POST_7_2_COMMANDS: readonly CommandSpec[] = [
   laterClient,
   laterCluster,
   laterScript,
+  hotkeys,
   setWithComparison,
   msetex,
   delifeq,

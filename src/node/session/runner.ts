@@ -12,6 +12,7 @@ import type { CommandEntry } from '#engine/commands/command-index.ts';
 import { unitRefusal } from '#engine/commands/memory-limits.ts';
 import type { NodePort } from '#engine/commands/node-port.ts';
 import { checkPermissions, type DeniedAt } from '#engine/commands/permissions.ts';
+import type { HotKeys } from '#engine/commands/server/hot-keys/tracker.ts';
 import type { SlowCommands } from '#engine/commands/server/slow-commands.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { KeyNotAdmittedError } from '#storage/keyspace/admitted-keys.ts';
@@ -49,6 +50,7 @@ const MANY_ARGUMENTS = 64;
 const SLOW_MS = 0.5;
 /** When the slow commands of all clients have taken this long, other commands wait for the next tick. */
 const MAX_SLOW_MS_PER_TICK = 100;
+const NS_PER_MS = 1e6;
 const NO_ARGUMENTS = new Arguments();
 
 const deniedAt: DeniedAt = { argument: 0 };
@@ -80,6 +82,7 @@ export class Runner implements CommandContext {
   readonly #host: RunnerHost;
   readonly #unit: ExecutionUnit;
   readonly #slowCommands: SlowCommands;
+  readonly #hotKeys: HotKeys;
   #session: Session | null = null;
   /** The command that runs. */
   #entry: CommandEntry | null = null;
@@ -93,6 +96,7 @@ export class Runner implements CommandContext {
     this.keyspace = host.keyspace;
     this.node = host.node;
     this.#slowCommands = host.node.slowCommands;
+    this.#hotKeys = host.node.hotKeys;
     this.reply = host.replies;
     this.#unit = new ExecutionUnit(host);
     this.waker = new Waker(host, this, this.#unit);
@@ -118,6 +122,7 @@ export class Runner implements CommandContext {
   ticked(): void {
     this.#slowMsSinceTick = 0;
     this.scripts.ticked();
+    this.#hotKeys.expire();
   }
 
   get physicalDb(): number {
@@ -334,7 +339,7 @@ export class Runner implements CommandContext {
     if (monitors.any && entry.callsOthers) monitors.show(session, entry, this.args, false);
     const slow = this.#slowCommands;
     const long = entry.mayTakeLong || this.args.count > MANY_ARGUMENTS;
-    const weight = statistics.begin(entry.id, long || slow.timesAll);
+    const weight = statistics.begin(entry.id, long || slow.timesAll || this.#hotKeys.isActive);
     const { run } = entry;
     invariant(run !== undefined, 'an admitted command has an implementation');
     this.keyspace.beginLookUps(!entry.isWrite, !session.noTouch);
@@ -360,10 +365,12 @@ export class Runner implements CommandContext {
   ): void {
     const { statistics, clock } = this.#host;
     const slow = this.#slowCommands;
+    const from = this.reply.length;
     const startMs = clock.monotonicMs();
     this.#runOnKeys(session, entry, run);
     const tookMs = clock.monotonicMs() - startMs;
     statistics.observe(entry.id, tookMs, weight);
+    if (this.#hotKeys.isActive) this.#noteKeys(entry, Math.round(tookMs * NS_PER_MS), from);
     if (tookMs >= SLOW_MS) {
       this.#unit.timeIsOld = true;
       // Scripts have their own time budget, and the commands of a transaction count individually.
@@ -376,6 +383,12 @@ export class Runner implements CommandContext {
     if (tookMs >= slow.thresholdMs && session.blockedCommand === null) {
       slow.note(entry, this.args, session, tookMs, clock.wallMs());
     }
+  }
+
+  /** The commands of a transaction count individually, and a script counts as one command on its declared keys. */
+  #noteKeys(entry: CommandEntry, tookNs: number, from: number): void {
+    if (entry.isExec || (this.scripts.running && !entry.callsOthers)) return;
+    this.#hotKeys.note(entry, this.args, tookNs, Math.max(0, this.reply.length - from));
   }
 
   /**

@@ -422,6 +422,7 @@ function parseTable(table: string): readonly RedisCommand[] {
  * belong to several clusters. They have no categories here, so that ACL CAT lists them only if they can run.
  */
 export const LATER_COMMANDS = `
+hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop
 client|capa cluster|slot-stats delex delifeq digest hexpire hexpireat hexpiretime hgetdel hgetex hpersist hpexpire
 hpexpireat hpexpiretime hpttl hsetex httl msetex script|show xackdel xdelex`
   .trim()

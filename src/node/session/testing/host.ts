@@ -11,6 +11,7 @@ import { sha256 } from '#protocol/acl/sha256.ts';
 import { type UserDefinition, UserTable } from '#protocol/acl/users.ts';
 import { type CommandEntry, CommandIndex } from '#engine/commands/command-index.ts';
 import type { ClientFilter, ClusterShard, NodePort, TestPort } from '#engine/commands/node-port.ts';
+import { HotKeys } from '#engine/commands/server/hot-keys/tracker.ts';
 import { renderInfo } from '#engine/commands/server/info.ts';
 import type { InfoData } from '#engine/commands/server/info-data.ts';
 import { ServerSettings } from '#engine/commands/server/settings.ts';
@@ -175,7 +176,7 @@ export class TestHost implements SessionHost, RunnerHost {
     scriptStallMs: 2500,
   };
   engine: EngineIdentity = engineOf('redis', '7.2');
-  readonly statistics = new CommandStatistics(commands.size);
+  readonly statistics: CommandStatistics;
   readonly aclLog = new AclLog();
   users: UserTable;
   loaded = true;
@@ -233,6 +234,7 @@ export class TestHost implements SessionHost, RunnerHost {
 
   /** @param commandIndex the commands that the node admits */
   constructor(users: readonly UserDefinition[] = [OPEN_USER], commandIndex = commands) {
+    this.statistics = new CommandStatistics(commandIndex.size);
     this.users = usersOf(1, users);
     this.keyspace.openBatch = 1;
     this.keyspace.nowMs = this.nowMs;
@@ -377,6 +379,7 @@ class TestNode implements NodePort {
   readonly commands: CommandIndex;
   readonly settings: ServerSettings;
   readonly slowCommands = new SlowCommands();
+  readonly hotKeys: HotKeys;
   readonly tests: TestPort;
   readonly role = 'master';
   readonly nodeId = NODE_ID;
@@ -390,6 +393,7 @@ class TestNode implements NodePort {
     this.commands = commandIndex;
     this.settings = new ServerSettings(host.keyspace.limits);
     this.tests = testPort(host);
+    this.hotKeys = new HotKeys(host.clock, this);
     this.aclLog = host.aclLog;
   }
 

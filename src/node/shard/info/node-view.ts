@@ -12,6 +12,7 @@ import type {
   NodePort,
   TestPort,
 } from '#engine/commands/node-port.ts';
+import { HotKeys } from '#engine/commands/server/hot-keys/tracker.ts';
 import { renderInfo } from '#engine/commands/server/info.ts';
 import type { InfoData } from '#engine/commands/server/info-data.ts';
 import type { ServerSettings } from '#engine/commands/server/settings.ts';
@@ -56,6 +57,7 @@ export class NodeView implements NodePort {
   readonly nodeId: string;
   readonly settings: ServerSettings;
   readonly slowCommands: SlowCommands;
+  readonly hotKeys: HotKeys;
   readonly tests: TestPort | null;
   readonly #member: ViewedMember;
   readonly #host: ViewedHost;
@@ -71,6 +73,7 @@ export class NodeView implements NodePort {
     this.nodeId = nodeIdOf(options.identity.memberId);
     this.settings = host.settings;
     this.slowCommands = host.slowCommands;
+    this.hotKeys = new HotKeys(host.clock, this);
     const { stall } = options;
     this.tests = stall === undefined ? null : new TestCommands(member, host, stall);
   }
