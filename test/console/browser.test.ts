@@ -109,6 +109,14 @@ test.each([
   await audit(name, text);
 });
 
+test('the tab Top keys lists the largest keys on request', async () => {
+  await tab.click('tab', 'Top keys');
+  await tab.click('button', 'Find large keys');
+  await audit('Top keys', 'in a complete scan');
+  expect(await tab.find('region', 'Keys by memory').textContent()).toContain(MARKUP);
+  expect(await tab.page.locator('main img').count()).toBe(0);
+});
+
 test('a deletion appears in the history, and its row prepares a restore to the moment before', async () => {
   await tab.click('tab', 'Recovery');
   await tab.waitForText('Restorable to');

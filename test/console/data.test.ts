@@ -7,8 +7,10 @@ import { API_VERSION, type Kind } from '#api/kinds.ts';
 import { LocalControlPlane } from '#local/control-plane/control-plane.ts';
 import { LocalPlatform } from '#local/control-plane/platform.ts';
 import type { DataClient } from '#management/data/client.ts';
+import { measureHotKeys } from '#management/data/hot-keys.ts';
 import { listIndexes } from '#management/data/indexes.ts';
 import { readKey } from '#management/data/key.ts';
+import { findLargeKeys } from '#management/data/large-keys.ts';
 import { runCommand } from '#management/data/prompt.ts';
 import { scanKeys } from '#management/data/scan.ts';
 import { DataSessions } from '#management/data/sessions.ts';
@@ -222,6 +224,36 @@ test('the slow log contains the entries of each member once', async () => {
   const { commands } = await readSlowLog(client, '');
   const markers = commands.filter(({ command, member }) => command === `ECHO ${member}`);
   expect(markers.map(({ member }) => member).sort()).toEqual(members.toSorted());
+});
+
+test('the hottest and the largest keys of all shards are found', async () => {
+  await run(String.raw`SETRANGE "{a}\x1bhuge" 9000000 x`);
+  await run('SETRANGE {b}big 8000000 x');
+  const measuring = measureHotKeys(client, 2);
+  await expect.poll(() => output('HOTKEYS GET'), PATIENTLY).toContain('tracking-active');
+  const state = { isMeasuring: true };
+  void measuring.finally(() => (state.isMeasuring = false));
+  while (state.isMeasuring) {
+    await run(String.raw`GETRANGE "{a}\x1bhuge" 0 10`);
+    await run('GETRANGE {b}big 0 5000');
+  }
+  const [huge, big] = [
+    { name: { text: String.raw`{a}\x1bhuge` }, shard: '0002' },
+    { name: { text: '{b}big' }, shard: '0001' },
+  ];
+  expect(await measuring).toMatchObject({ byNetwork: [big, huge], byCpu: [{}, {}], unread: [] });
+  const { keys, isComplete } = await findLargeKeys(client);
+  expect(keys.filter(({ name }) => /huge$|}big$/.test(name.text))).toMatchObject([huge, big]);
+  expect(keys.map(({ amount }) => amount)).toEqual(
+    keys.map(({ amount }) => amount).sort((a, b) => b - a),
+  );
+  expect(isComplete).toBe(true);
+  await repeat(1000, '{b}', "'SET','many:{b}'..i,i");
+  expect(await findLargeKeys(client, 0)).toMatchObject({ isComplete: false });
+
+  await logIn('reader');
+  await expect(measureHotKeys(client, 1)).rejects.toThrow('no permissions');
+  await expect(findLargeKeys(client)).rejects.toThrow('no permissions');
 });
 
 test('writes and scans continue after a failover', async ({ signal }) => {

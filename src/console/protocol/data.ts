@@ -1,9 +1,11 @@
 /** Declares the procedures that access a cluster's data as a Holdfast user. */
 import type {
+  HotKeys,
   IndexView,
   KeyPage,
   KeyQuery,
   KeyView,
+  LargeKeys,
   LoginView,
   PromptRequest,
   PromptResult,
@@ -30,5 +32,8 @@ export interface DataProcedures {
   indexes(input: DataScope): readonly IndexView[];
   /** The shard '' means all shards. */
   slowLog(input: DataScope & { shard: string }): SlowLog;
+  /** Measures for several seconds. */
+  hotKeys(input: DataScope): HotKeys;
+  largeKeys(input: DataScope): LargeKeys;
   runCommand(input: DataScope & PromptRequest): PromptResult;
 }

@@ -1,8 +1,10 @@
 /** Implements the procedures that access a cluster's data. */
 import * as v from 'valibot';
 import type { DataProcedures } from '#console/protocol/data.ts';
+import { measureHotKeys } from '#management/data/hot-keys.ts';
 import { listIndexes } from '#management/data/indexes.ts';
 import { readKey } from '#management/data/key.ts';
+import { findLargeKeys } from '#management/data/large-keys.ts';
 import { runCommand } from '#management/data/prompt.ts';
 import { scanKeys } from '#management/data/scan.ts';
 import type { DataSessions } from '#management/data/sessions.ts';
@@ -56,6 +58,14 @@ export function dataHandlers(sessions: DataSessions): Handlers<DataProcedures> {
     slowLog: {
       input: v.object({ ...DATA_SCOPE, shard: WORD }),
       run: async (input) => readSlowLog(await sessions.client(input), input.shard),
+    },
+    hotKeys: {
+      input: v.object(DATA_SCOPE),
+      run: async (input) => measureHotKeys(await sessions.client(input)),
+    },
+    largeKeys: {
+      input: v.object(DATA_SCOPE),
+      run: async (input) => findLargeKeys(await sessions.client(input)),
     },
     runCommand: {
       input: v.object({ ...DATA_SCOPE, line: TEXT, shard: WORD, confirmation: WORD }),

@@ -12,6 +12,7 @@ import { IndexesTab } from '#console/ui/data/indexes-tab.tsx';
 import { KeysTab } from '#console/ui/data/keys-tab.tsx';
 import { PromptTab } from '#console/ui/data/prompt-tab.tsx';
 import { SlowLogTab } from '#console/ui/data/slow-log-tab.tsx';
+import { TopKeysTab } from '#console/ui/data/top-keys-tab.tsx';
 import { RecoveryTab } from '#console/ui/recovery/recovery-tab.tsx';
 import {
   BackupsTab,
@@ -34,6 +35,7 @@ const TABS: readonly { path: string; title: string; Content: (props: TabProps) =
   { path: 'indexes', title: 'Indexes', Content: IndexesTab },
   { path: 'prompt', title: 'Prompt', Content: PromptTab },
   { path: 'slow-log', title: 'Slow log', Content: SlowLogTab },
+  { path: 'top-keys', title: 'Top keys', Content: TopKeysTab },
   { path: 'events', title: 'Events', Content: EventsTab },
   { path: 'logs', title: 'Logs', Content: LogsTab },
   { path: 'connect', title: 'Connect', Content: ConnectTab },

@@ -1,17 +1,16 @@
 /** Shows the merged slow log. It is not polled, because reading it connects to every data member. */
-import { Alert, Box, Button, Group, NativeSelect, SegmentedControl } from '@mantine/core';
+import { Box, Button, Group, NativeSelect, SegmentedControl } from '@mantine/core';
 import { type ReactNode, useState } from 'react';
 import type { DataScope } from '#console/protocol/data.ts';
 import { useRead } from '#console/ui/api/hooks.ts';
 import type { TabProps } from '#console/ui/cluster/tab.ts';
 import { DataTable } from '#console/ui/components/data-table.tsx';
-import { Age, countOf } from '#console/ui/components/format.tsx';
+import { Age } from '#console/ui/components/format.tsx';
 import { Empty, Loaded } from '#console/ui/components/states.tsx';
-import type { SlowCommand, SlowLog } from '#management/model/data/views.ts';
+import type { SlowCommand } from '#management/model/data/views.ts';
 import { CollapsedText } from './excerpt.tsx';
 import { Session } from './session.tsx';
-
-const LISTED_FAILURES = 5;
+import { UnreadMembers } from './unread.tsx';
 
 export function SlowLogTab({ id, cluster }: TabProps): ReactNode {
   const shards = cluster.shards.map(({ name }) => name);
@@ -45,7 +44,7 @@ function MergedLog({ scope, shards }: { scope: DataScope; shards: readonly strin
       <Loaded query={query}>
         {({ commands, unread }) => (
           <>
-            <Unread unread={unread} />
+            <UnreadMembers unread={unread} />
             <Commands
               commands={
                 order === 'Newest'
@@ -57,19 +56,6 @@ function MergedLog({ scope, shards }: { scope: DataScope; shards: readonly strin
         )}
       </Loaded>
     </>
-  );
-}
-
-function Unread({ unread }: Pick<SlowLog, 'unread'>): ReactNode {
-  if (unread.length === 0) return null;
-  return (
-    <Alert color="yellow" title={`${countOf(unread.length, 'member')} could not be read`}>
-      {unread.slice(0, LISTED_FAILURES).map(({ member, reason }) => (
-        <div key={member} className="user-text">
-          {member}: {reason}
-        </div>
-      ))}
-    </Alert>
   );
 }
 

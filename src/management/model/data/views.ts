@@ -135,7 +135,7 @@ export interface SlowCommand {
 export interface SlowLog {
   /** Newest first. */
   readonly commands: readonly SlowCommand[];
-  readonly unread: readonly { readonly member: string; readonly reason: string }[];
+  readonly unread: readonly Unread[];
 }
 
 export interface PromptRequest {
@@ -154,4 +154,33 @@ export interface PromptResult {
   readonly output: string;
   /** Null if no member replied. */
   readonly source: { readonly shard: string; readonly member: string } | null;
+}
+
+export interface RankedKey {
+  readonly name: Excerpt;
+  readonly shard: string;
+  readonly amount: number;
+}
+
+/** A member that could not be read. */
+export interface Unread {
+  readonly member: string;
+  readonly reason: string;
+}
+
+export interface HotKeys {
+  /** The amounts are microseconds of execution time per second. */
+  readonly byCpu: readonly RankedKey[];
+  /** The amounts are bytes of requests and replies per second. */
+  readonly byNetwork: readonly RankedKey[];
+  readonly unread: readonly Unread[];
+}
+
+export interface LargeKeys {
+  /** The amounts are bytes of memory. */
+  readonly keys: readonly RankedKey[];
+  readonly measured: number;
+  /** False if a limit ended the scan, or if a key could not be measured. */
+  readonly isComplete: boolean;
+  readonly unread: readonly Unread[];
 }

@@ -1,0 +1,30 @@
+/** Reads from several members concurrently, and reports those that could not be read. */
+import { errorMessage } from '#kube/errors.ts';
+import { ManagementError } from '#management/errors.ts';
+import type { Unread } from '#management/model/data/views.ts';
+
+const CONCURRENT_MEMBERS = 16;
+
+/** Rejects if `read` fails for every member. `subject` names the data in that message. */
+export async function readEach(
+  members: readonly string[],
+  subject: string,
+  read: (member: string) => Promise<void>,
+): Promise<Unread[]> {
+  const queue = members.values();
+  const unread: Unread[] = [];
+  const work = async (): Promise<void> => {
+    for (const member of queue) {
+      try {
+        await read(member);
+      } catch (error) {
+        unread.push({ member, reason: errorMessage(error) });
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: CONCURRENT_MEMBERS }, work));
+  if (unread.length > 0 && unread.length === members.length) {
+    throw new ManagementError('unavailable', `Cannot read ${subject}: ${unread[0].reason}`);
+  }
+  return unread;
+}
