@@ -496,7 +496,7 @@ test('indexes, aliases and the libraries of each primary are copied', async () =
   expect(await copy({ existing: 'replace' }, from, to)).toMatchObject(COMPLETE);
   await run(
     { admin },
-    'FT.SYNUPDATE docs g boy kid; FT.DICTADD slang yo sup; FT.SUGADD names ada 1',
+    'FT.SYNUPDATE docs g boy kid; FT.DICTADD slang yo sup; FT.SUGADD {a}names ada 1',
   );
   expect((await compareEndpoints(from, to)).examples).toMatchObject([
     { subject: 'index "docs"', detail: 'synonym "boy" of group "g" exists only in the source' },
@@ -513,7 +513,7 @@ test('indexes, aliases and the libraries of each primary are copied', async () =
   expect((await copy({}, from)).examples).toMatchObject([
     { subject: 'index "docs"', kind: 'missing' },
     { subject: 'dictionary "slang"' },
-    { subject: expect.stringContaining('"names"'), kind: 'type' },
+    { subject: expect.stringContaining('{a}names'), kind: 'type' },
   ]);
   expect(await copy({ skipsIndexes: true }, from)).toMatchObject(COMPLETE);
 });

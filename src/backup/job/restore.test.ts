@@ -76,8 +76,8 @@ test('a catalog from a shard of format level 7 makes every new file unreadable a
   const indexes = [{ id: 1, name: 'places', aliases: [], args: ['SCHEMA', 'g', 'GEO'] }];
   const indexCatalog = storedCatalog(1, { indexes, changeIds: [] });
   new Resharder(shards, [
-    { shardTimeMs: 1, formatLevel: 6 },
-    { shardTimeMs: 1, formatLevel: 7, indexCatalog },
+    { shardTimeMs: 1, libraries: new Map(), formatLevel: 6 },
+    { shardTimeMs: 1, libraries: new Map(), formatLevel: 7, indexCatalog },
   ]).finish();
   // Members of level 6 refuse a version above 7.
   expect(files.map(({ written }) => readVersion(written))).toEqual([8, 8]);

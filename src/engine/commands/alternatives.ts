@@ -66,14 +66,20 @@ const LATER: ReadonlyMap<string, string> = new Map(
 /** No name in the table is longer. */
 const MAX_NAME_BYTES = 32;
 
-/** Appends the alternative, if there is one, to the `error` for the unknown command or subcommand in `args`. */
-export function withAlternative(error: string, args: Arguments): string {
+/**
+ * Appends the alternative, if there is one, to the `error` for the unknown command or subcommand in `args`.
+ *
+ * @param hasContainer true if only the subcommand is unknown
+ */
+export function withAlternative(error: string, args: Arguments, hasContainer = false): string {
   const word = (i: number): string =>
     i < args.count && args.end(i) - args.start(i) <= MAX_NAME_BYTES
       ? args.text(i).toLowerCase()
       : '';
   const adviceFor = (name: string): string | undefined => ALTERNATIVES.get(name) ?? LATER.get(name);
-  const advice = adviceFor(word(0)) ?? adviceFor(`${word(0)}|${word(1)}`);
+  const advice =
+    (hasContainer ? ALTERNATIVES.get(word(0)) : adviceFor(word(0))) ??
+    adviceFor(`${word(0)}|${word(1)}`);
   if (advice === undefined) return error;
   // The error for an unknown command ends with its arguments, so the advice must not look like one of them.
   return error.endsWith('.') ? `${error} ${advice}` : `${error.trimEnd()} (Hint: ${advice})`;

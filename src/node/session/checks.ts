@@ -93,7 +93,7 @@ export function unknownCommand(args: Arguments): string {
 
 export function unknownSubcommand(args: Arguments, container: string): string {
   const error = ERRORS.unknownSubcommand(args.text(1).slice(0, 128), container.toUpperCase());
-  return withAlternative(error, args);
+  return withAlternative(error, args, true);
 }
 
 /** Returns the slot of all keys in a transaction, {@link NO_SLOT} or {@link CROSS_SLOT}. */

@@ -12,6 +12,7 @@ test.each([
 ])('the use of %s yields %j', (name, expected) => {
   const slots = [[0, 16383]] as const;
   const shard = {
+    name: '0',
     address: 'source:6379',
     slots,
     info: new Info(INFO),
