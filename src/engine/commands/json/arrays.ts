@@ -153,13 +153,15 @@ export const jsonArrindex = jsonCommand({
     const wanted = nodeOfText(call.value(3).text, call.budget);
     const start = call.integer(4);
     const stop = call.integer(5);
+    const isStrict = call.followsRedis8;
+    if (isStrict) call.findExisting();
     readMatches(call, 'array', (array) => {
       const size = array.document.size(array);
       const to = stop === 0 ? size : clamp(absolute(stop, size), size);
       let index = clamp(absolute(start, size), size);
       array.document.everyChild(
         array,
-        (one) => compareNodes(wanted, one) !== 0 && ++index < to,
+        (one) => compareNodes(wanted, one, isStrict) !== 0 && ++index < to,
         index,
       );
       call.reply.integer(index < to ? index : -1);

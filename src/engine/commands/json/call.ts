@@ -2,8 +2,10 @@
  * The state and the shared steps of a running JSON command. A command first plans its changes and then commits them. It
  * reports a failure by throwing a JsonError, which replaces any part of the reply that it has written.
  */
+import { isAtLeast } from '#base/engine-version.ts';
 import { effectBytesOf, replyIsLost, writeRefusal } from '#engine/commands/memory-limits.ts';
 import { raise } from '#engine/commands/notify.ts';
+import { replyDialect } from '#engine/commands/reply-dialect.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { JsonDocument, ownPageOf } from '#storage/json/document/document.ts';
 import type { Edit } from '#storage/json/document/edit.ts';
@@ -53,6 +55,12 @@ export class JsonCall {
     const { bulkBytes, replyBytes } = context.session.limits;
     // A new document is copied more often than a string, so a member can afford only a smaller one.
     this.maxBytes = Math.min(MAX_DOCUMENT_BYTES, bulkBytes, Math.floor(replyBytes / 3));
+  }
+
+  /** True if reads follow RedisJSON also where earlier engine versions have one reply for both dialects. */
+  get followsRedis8(): boolean {
+    const { context } = this;
+    return replyDialect(context) === 'redis' && isAtLeast(context.node.engine.version, '8.0');
   }
 
   /** Returns the path in this argument, or `.` if the command has fewer arguments. */

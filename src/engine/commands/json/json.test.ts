@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
+import type { EngineVersion } from '#base/engine-version.ts';
+import { engineOf } from '#engine/commands/server/version.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
 import { parseEventClasses } from '#storage/keyspace/key-events.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
@@ -203,6 +205,35 @@ test.each([
     ['JSON.TYPE k $.n', 'JSON.NUMINCRBY k $..n 1', 'JSON.CLEAR k $.*'].map(send).join(' | '),
   ).toBe(expected);
 });
+
+test.each([
+  ['STRLEN none $.s', 'NONEXISTENT', '$-1'],
+  ['ARRLEN none $.a', 'NONEXISTENT', '$-1'],
+  ['OBJLEN none $.o', 'NONEXISTENT', '$-1'],
+  ['OBJKEYS none $.o', 'NONEXISTENT', '$-1'],
+  ['ARRINDEX none .a 1', 'NONEXISTENT', '$-1'],
+  ['STRLEN none .s', '$-1', '$-1'],
+  ['RESP none $', '$-1', '$-1'],
+  ['OBJLEN k .x', '$-1', 'NONEXISTENT'],
+  ['ARRINDEX k .a 2', ':-1', ':1'],
+  ['ARRINDEX k .a 2.00', ':1', ':1'],
+  ['ARRINDEX k .a [3.0]', ':-1', ':2'],
+])(
+  'JSON.%s returns %s in the Redis dialect of engine version 8.0, and otherwise %s',
+  (line, ofRedis8, other) => {
+    const host = new TestHost();
+    const client = host.connect();
+    const send = (version: EngineVersion, dialect: string): string => {
+      host.engine = engineOf('redis', version);
+      host.node.settings.set('module-reply-dialect', dialect);
+      return client.send(...`JSON.${line}`.split(' '));
+    };
+    client.send('JSON.SET', 'k', '$', DOCUMENT);
+    expect(send('8.0', 'redis')).toContain(ofRedis8);
+    expect(send('8.0', 'valkey')).toContain(other);
+    expect(send('7.3', 'redis')).toContain(other);
+  },
+);
 
 test('a script can write the deepest document and receive it as nested arrays', () => {
   const client = new TestHost().connect();

@@ -22,6 +22,19 @@ export function requireKind(matches: readonly JsonNode[], kind: Kind | 'any'): r
   throw new JsonError(JSON_ERRORS.elementType(`${article} ${kind}`));
 }
 
+/** Returns the document that a read of values of this kind applies to, or null if the reply is null. */
+export function findForRead(
+  call: JsonCall,
+  path: Path,
+  kind: Kind | 'any',
+  keyAt = 1,
+): JsonDocument | null {
+  const document = call.find(keyAt);
+  const needsKey = document === null && kind !== 'any' && !path.isLegacy && call.followsRedis8;
+  if (needsKey) throw new JsonError(JSON_ERRORS.noKey);
+  return document;
+}
+
 /** Runs a read whose key is followed by a path. `write` writes the reply for one match. */
 export function readMatches(
   call: JsonCall,
@@ -31,12 +44,13 @@ export function readMatches(
 ): void {
   const { reply } = call;
   const path = call.path(keyAt + 1);
-  const document = call.find(keyAt);
-  if (document === null) {
+  const document = findForRead(call, path, kind, keyAt);
+  const matches = document === null ? [] : selectAll(document, path.segments);
+  const lacksObject = kind === 'object' && path.isLegacy && matches.length === 0;
+  if (document === null || (lacksObject && call.followsRedis8)) {
     reply.null();
     return;
   }
-  const matches = selectAll(document, path.segments);
   if (path.isLegacy) {
     write(requireKind(matches, kind)[0]);
     return;

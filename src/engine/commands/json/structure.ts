@@ -10,7 +10,7 @@ import { unquote } from '#storage/json/text/strings.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { JsonCall } from './call.ts';
 import { jsonCommand, OPTIONAL_PATH } from './command.ts';
-import { readMatches, requireKind } from './matches.ts';
+import { findForRead, readMatches, requireKind } from './matches.ts';
 import { writeNumber } from './scalars.ts';
 
 /** The work of converting a value or a name to an element of the reply. */
@@ -45,8 +45,9 @@ function writeName(reply: ReplyWriter, member: JsonNode): void {
 
 function keys(call: JsonCall): void {
   const { reply } = call;
-  const { isLegacy, segments } = call.path(2);
-  const document = call.find();
+  const path = call.path(2);
+  const { isLegacy, segments } = path;
+  const document = findForRead(call, path, 'object');
   const matches = document === null ? [] : selectAll(document, segments);
   if (document === null || (isLegacy && matches.length === 0)) {
     reply.null();
