@@ -83,6 +83,10 @@ export const CLUSTER_CONDITIONS = {
         '`engineVersion` was lowered.',
         'Set it back to the version in the message, or higher.',
       ],
+      ImageTooOld: [
+        '`engineVersion` was raised to a version that the image of the members does not support, or that no member of this image has confirmed yet.',
+        'Upgrade the members with `holdfast apply-now` or a newer `image`. The version then applies automatically.',
+      ],
       ShrinkRefused: [
         '`storage.size` is smaller than the size that the existing claims request.',
         'Set it to at least the size in the message.',

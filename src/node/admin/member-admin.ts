@@ -2,6 +2,7 @@
  * Implements the admin API for the member in this process; `admin.ts` serves it over HTTP. Before bootstrap there is no
  * member, only a disk with a memberId. The server code creates the member through {@link AdminNode.form}.
  */
+import { NEWEST_ENGINE_VERSION } from '#base/engine-version.ts';
 import { generationOf } from '#base/generation.ts';
 import { NEVER_FOLLOWED } from '#storage/following/state.ts';
 import { maxUnitBytes } from '#node/shard/following/limits.ts';
@@ -125,6 +126,7 @@ export class MemberAdmin implements AdminHandler {
       shard: node.shard,
       kind: node.kind,
       version: node.version,
+      newestEngineVersion: NEWEST_ENGINE_VERSION,
       formed: record !== null || damage !== null,
       record,
       damage,

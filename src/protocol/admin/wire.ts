@@ -23,6 +23,8 @@ export interface MemberStatus {
   readonly shard: string;
   readonly kind: 'data' | 'log';
   readonly version: string;
+  /** The highest `engineVersion` that the member accepts. Releases that accept at most 7.3 omit this field. */
+  readonly newestEngineVersion?: string;
   /** True if the member has a bootstrap record and so belongs to a shard. */
   readonly formed: boolean;
   /** The bootstrap record stored on the member's disk. */

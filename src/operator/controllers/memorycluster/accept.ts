@@ -5,12 +5,11 @@
  * class that conflicts with adopted volumes, which are kept as they are. Pure.
  */
 import type { CLUSTER_CONDITIONS, ReasonOf } from '#api/conditions/conditions.ts';
-import { ENGINE_VERSIONS } from '#base/engine-version.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
-import { CONTAINERS, LABELS } from '#api/names.ts';
+import { LABELS } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { truncatedList } from '#api/truncated-list.ts';
-import { fieldAt, isRecord, itemNamed, listAt, stringAt } from '#kube/object.ts';
+import { fieldAt, isRecord, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { splitNames } from '#control/resources/certificate-names.ts';
 import { ENCRYPTION_VOLUME } from '#control/resources/member.ts';
@@ -36,6 +35,7 @@ import type { Observed } from './observed.ts';
 import { decideParameters } from './parameters.ts';
 import { whyStillStandalone } from './resharding/cluster-mode.ts';
 import { decideShards } from './resharding/shard-count.ts';
+import { containerOf, keptEngineVersion } from './rollout/engine-version.ts';
 import { adoptionProblem, claimsOf, clusterIdOf } from './storage/adoption.ts';
 import { classOf, isReplaceable, largestSize, mayHoldData } from './storage/unbound-claims.ts';
 
@@ -90,11 +90,14 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
   const decision = decideShards(observed, spec, sets);
   // A new cluster keeps adopted volumes as they are, so a storage rejection does not make it wait.
   const ofVolumes = evaluateStorage(observed, spec, patch);
+  const image = spec.image || effective?.image || liveImage(sets) || observed.operator.image;
+  const kept = isNew ? null : keptEngineVersion(observed, sets, image, spec.engineVersion);
+  if (kept !== null) patch.engineVersion = kept.version;
   const refusals = [
     ...ofVolumes,
     ...groups.refusals,
     ...evaluateShape(decision, spec, patch),
-    ...evaluateVersion(built, spec, patch),
+    ...(kept === null ? [] : [{ reason: kept.reason, message: kept.message }]),
     ...evaluateClusterMode(observed, built, spec, patch),
     ...evaluateEncryption(observed, built, spec, patch),
     ...evaluateRestoreSource(observed, isNew),
@@ -125,7 +128,7 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
   return {
     spec: { ...spec, ...patch },
     groupValues: groups.values,
-    image: spec.image || effective?.image || liveImage(sets) || observed.operator.image,
+    image,
     maintenanceWindow: decideWindow(observed, built, spec),
     zoneSpread,
     resources,
@@ -150,19 +153,6 @@ function evaluateShape(
     ...(refusal === null ? [] : [refusal]),
     ...mode.refused.map((message) => ({ reason: 'ChangeNotSupported', message }) as const),
   ];
-}
-
-function evaluateVersion(
-  { effective }: ExistingCluster,
-  spec: MemoryClusterSpec,
-  patch: Patch,
-): readonly Refusal[] {
-  const before = effective?.engineVersion;
-  const order: readonly string[] = ENGINE_VERSIONS;
-  if (before === undefined || order.indexOf(spec.engineVersion) >= order.indexOf(before)) return [];
-  patch.engineVersion = before as MemoryClusterSpec['engineVersion'];
-  const message = `engineVersion stays ${before}: it cannot be downgraded to ${spec.engineVersion}`;
-  return [{ reason: 'DowngradeRefused', message }];
 }
 
 function evaluateClusterMode(
@@ -435,8 +425,4 @@ function liveResources(
   const set = sets.find(({ metadata }) => metadata.labels?.[LABELS.component] === component);
   const resources = fieldAt(containerOf(set), 'resources');
   return { ...DEFAULT_RESOURCES.resources, ...(isRecord(resources) ? resources : {}) };
-}
-
-function containerOf(set: KubeObject | undefined): unknown {
-  return itemNamed(CONTAINERS.member, set, 'spec', 'template', 'spec', 'containers');
 }

@@ -1,4 +1,5 @@
 /** Builds observed states for tests: a cluster at each stage of its life, and helpers that change one aspect of it. */
+import { NEWEST_ENGINE_VERSION } from '#base/engine-version.ts';
 import type { BootstrapRecord, MemberStatus, Settings } from '#protocol/admin/wire.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { ANNOTATIONS, LABELS } from '#api/names.ts';
@@ -326,6 +327,7 @@ function unformed(member: Member): MemberStatus {
     shard: member.shard,
     kind: member.kind,
     version: '0.1.0',
+    newestEngineVersion: NEWEST_ENGINE_VERSION,
     formed: false,
     hasFeed: true,
     disk: { everFormed: false, healthy: true, freeBytes: 1e9, totalBytes: 2e9 },
