@@ -15,6 +15,7 @@ kind: MemoryCluster
 metadata:
   name: shop
 spec:
+  engineVersion: "8.0"
   backups:
     volumeClaim:
       name: backups

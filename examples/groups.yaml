@@ -20,5 +20,6 @@ kind: MemoryCluster
 metadata:
   name: catalog
 spec:
+  engineVersion: "8.0"
   parameterGroupName: cache
   subnetGroupName: three-zones

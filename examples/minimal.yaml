@@ -4,4 +4,5 @@ kind: MemoryCluster
 metadata:
   name: minimal
 spec:
+  engineVersion: "8.0"
   numShards: 1

@@ -7,6 +7,7 @@ kind: MemoryCluster
 metadata:
   name: plain
 spec:
+  engineVersion: "8.0"
   clusterMode: false
   numShards: 1
   numReplicasPerShard: 1

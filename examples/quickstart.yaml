@@ -6,5 +6,6 @@ kind: MemoryCluster
 metadata:
   name: quickstart
 spec:
+  engineVersion: "8.0"
   numShards: 1
   numReplicasPerShard: 1

@@ -4,4 +4,5 @@ kind: MemoryCluster
 metadata:
   name: three-shards
 spec:
+  engineVersion: "8.0"
   numShards: 3

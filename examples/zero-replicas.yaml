@@ -5,5 +5,6 @@ kind: MemoryCluster
 metadata:
   name: zero-replicas
 spec:
+  engineVersion: "8.0"
   numShards: 3
   numReplicasPerShard: 0

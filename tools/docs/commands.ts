@@ -42,7 +42,7 @@ export function renderCommands(): string {
     ...standard.map((entry) => ({ entry, note: '' })),
     ...newest
       .filter(({ spec }) => !standard.some((entry) => entry.spec === spec))
-      .map((entry) => ({ entry, note: 'Requires `engineVersion: "7.3"`.' })),
+      .map((entry) => ({ entry, note: 'Requires `engineVersion` 7.3 or later.' })),
   ].toSorted((a, b) => (nameOf(a.entry.fullName) < nameOf(b.entry.fullName) ? -1 : 1));
   const sections = Object.entries(GROUPS).flatMap(([group, heading]) => [
     `## ${heading}`,

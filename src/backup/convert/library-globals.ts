@@ -1,5 +1,5 @@
 /**
- * Finds the Lua globals that a function library uses and that exist only with engine version 7.3. Below that version,
+ * Finds the Lua globals that a function library uses and that exist only from engine version 7.3. Below that version,
  * such a library registers no functions, or its functions fail when they are called.
  *
  * The scan ignores scopes: once a library has declared a variable with the name of a global, the name refers to that

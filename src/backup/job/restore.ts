@@ -103,7 +103,7 @@ export function refuseLaterLibraries({ heads, engineVersion }: Content): void {
   for (const { name, source } of heads.flatMap(({ libraries }) => [...libraries.values()])) {
     const global = findLaterGlobal(latin1(source));
     if (global === null) continue;
-    const what = `the function library ${name} uses the Lua table "${global}", which requires a cluster with engineVersion: "7.3"`;
+    const what = `the function library ${name} uses the Lua table "${global}", which requires a cluster with engineVersion: "7.3" or later`;
     throw new BackupJobError('DoesNotFit', what);
   }
 }

@@ -29,5 +29,5 @@ export async function hidesFieldExpiry(client: Client, key: Key): Promise<boolea
 }
 
 export function describeHiddenExpiry(side: string): string {
-  return `it has expiring fields in the ${side}, which lacks HPEXPIRETIME to report their times; on Holdfast, set spec.engineVersion to "7.3"`;
+  return `it has expiring fields in the ${side}, which lacks HPEXPIRETIME to report their times; on Holdfast, set spec.engineVersion to "7.3" or later`;
 }

@@ -59,7 +59,7 @@ export const ALTERNATIVES: ReadonlyMap<string, string> = new Map(
 const LATER: ReadonlyMap<string, string> = new Map(
   LATER_COMMANDS.map(({ name }) => [
     name,
-    'To use it, set spec.engineVersion to "7.3" in the MemoryCluster.',
+    'To use it, set spec.engineVersion to "7.3" or later in the MemoryCluster.',
   ]),
 );
 

@@ -289,3 +289,15 @@ test('DescribeEvents filters by source', async () => {
   ]);
   expect((await db.describeEvents({ SourceType: 'user' })).Events).toEqual([]);
 });
+
+test('DescribeEngineVersions lists 7.4 and 8.0, and CreateCluster accepts them', async () => {
+  const { db } = await startGateway({ backups: null });
+  const versions = async (DefaultOnly: boolean): Promise<unknown> => {
+    const { EngineVersions } = await db.describeEngineVersions({ Engine: 'redis', DefaultOnly });
+    return EngineVersions?.map(({ EngineVersion }) => EngineVersion);
+  };
+  expect(await versions(false)).toEqual(['6.2', '7.0', '7.1', '7.2', '7.3', '7.4', '8.0']);
+  expect(await versions(true)).toEqual(['7.2']);
+  const { Cluster } = await db.createCluster({ ...SHOP, EngineVersion: '8.0' });
+  expect(Cluster?.EngineVersion).toBe('8.0');
+});

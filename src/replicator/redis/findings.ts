@@ -190,7 +190,7 @@ function* checkCommands(
     if (code === 'UnsupportedReads')
       yield warning(code, `${fault}; change them before the cutover`);
     else if (code === 'EngineVersionTooOld')
-      yield error(code, `${fault}; set engineVersion to "7.3"`);
+      yield error(code, `${fault}; set engineVersion to "7.3" or later`);
     else yield error(code, `${fault}; change them, then run CONFIG RESETSTAT on the source`);
   }
 }

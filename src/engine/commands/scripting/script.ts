@@ -146,7 +146,7 @@ export const script = scriptingCommand({
   subcommands: [load, exists, flush, kill, help],
 });
 
-/** SCRIPT in engine version 7.3. */
+/** SCRIPT from engine version 7.3 on. */
 export const laterScript = withSubcommands(
   script,
   [show],
