@@ -278,17 +278,14 @@ for (const name of ['redis-7.2', 'redis-8.8', 'valkey-9.1'] as const) {
       await copy(real, fromPayload.call, 'stream');
       expect(await restoreFile(folder, 'dump.rdb', fromFile.engine)).toEqual([
         expect.stringMatching(/XADD IDMP \(key "stream"\)/),
-        expect.stringMatching(/XNACK .* \(key "stream"\)/),
       ]);
-      const reads = words('XRANGE stream - +, XAUTOCLAIM stream g other 3600000 0 JUSTID');
+      const reads =
+        words(`XRANGE stream - +, XPENDING stream g, XPENDING stream g IDLE 3600000 - + 9,
+        XINFO GROUPS stream, XAUTOCLAIM stream g other 3600000 0 JUSTID`);
       const theirs = await connection.pipeline(reads);
-      expect(theirs[1]).toMatch(/1-1\r\n.*\r\n5-1\r\n.*\r\n6-1/);
+      expect(theirs[4]).toMatch(/1-1\r\n.*\r\n5-1\r\n.*\r\n6-1/);
       for (const { call } of [fromPayload, fromFile]) {
-        expect(await call(['XPENDING', 'stream', 'g', '6-1', '6-1', '1'])).toMatch(
-          /\$0\r\n\r\n:\d+\r\n:4294967295\r\n$/,
-        );
-        expect(await call(reads[0])).toBe(theirs[0]);
-        expect(await call(reads[1])).toMatch(/\*3\r\n\$3\r\n1-1\r\n.*\r\n5-1\r\n.*\r\n6-1/);
+        for (const [i, line] of reads.entries()) expect(await call(line)).toBe(theirs[i]);
       }
     });
 

@@ -24,8 +24,6 @@ spec:
 /** The fields of Redis 7.2 that Holdfast omits, by reason. */
 const OMITTED: Readonly<Record<string, string>> = {
   'describes the C compiler': 'atomicvar_api gcc_version',
-  'deleted values are freed in steps and counted in bytes':
-    'lazyfree_pending_objects lazyfreed_objects',
   'snapshots are not counted in keys':
     'current_save_keys_processed current_save_keys_total rdb_last_load_keys_expired rdb_last_load_keys_loaded',
   'the log has no delayed fsync': 'aof_pending_bio_fsync aof_delayed_fsync',

@@ -313,7 +313,7 @@ test('ROLE, LASTSAVE and ACL GENPASS reply in the same format as redis-server', 
  */
 const LEFT_OUT = new RegExp(
   [
-    '^(atomicvar_api|gcc_version|allocator_rss_|rss_overhead_|lazyfree|number_of_|repl_backlog_size$)',
+    '^(atomicvar_api|gcc_version|allocator_rss_|rss_overhead_|number_of_|repl_backlog_size$)',
     '^used_memory_(lua|vm_|scripts|functions)',
     '^mem_(not_counted_for_evict|replication_backlog|total_replication_buffers|cluster_links)$',
     '^(current_|rdb_last_|rdb_current_|rdb_saves|aof_|module_fork_)',

@@ -115,6 +115,34 @@ const STRINGS: readonly Generator[] = [
   (d) => (d.random.chance(0.2) ? ['SADD', d.key(), 'm'] : ['EXISTS', d.key()]),
 ];
 
+const INTEGERS = ['0', '1', '-3', '7', '20', '9223372036854775807', '-9223372036854775808', 'x'];
+const FLOATS = ['0', '0.1', '-2.5', '7', '1e20', '1e4932', '-1e4932', 'inf', '-inf', 'x'];
+
+function increx(d: Draw): Line {
+  const [token, numbers] = d.of([
+    ['BYINT', INTEGERS],
+    ['BYFLOAT', FLOATS],
+  ] as const);
+  const option = (): string[] =>
+    d.of([
+      [token, d.of(numbers)],
+      ['LBOUND', d.of(numbers)],
+      ['ubound', d.of(numbers)],
+      ['SATURATE'],
+      d.of([['ENX'], ['PERSIST']]),
+      time(d),
+    ]);
+  return ['INCREX', d.key(), ...d.times(4, option)];
+}
+
+const COUNTERS: readonly Generator[] = [
+  increx,
+  increx,
+  increx,
+  (d) => ['SET', d.key(), d.of(d.of([INTEGERS, FLOATS]))],
+  (d) => [d.of(['GET', 'TTL', 'DEL']), d.key()],
+];
+
 const stream = (d: Draw): string => d.of(KEYS.slice(0, 2));
 const group = (d: Draw): string => d.of(['g', 'g', 'h', 'i']);
 const id = (d: Draw): string => (d.random.chance(0.01) ? '+' : `1-${d.random.below(12)}`);
@@ -148,6 +176,48 @@ const STREAMS: readonly Generator[] = [
   (d) => ['XPENDING', stream(d), group(d)],
   (d) => ['XRANGE', stream(d), '-', '+'],
   (d) => (d.random.chance(0.15) ? ['DEL', stream(d)] : ['SET', KEYS[2], 'v']),
+];
+
+function release(d: Draw): Line {
+  const ids = d.times(4, () => [id(d)]);
+  const count = d.random.chance(0.05) ? d.of(['0', 'x', '9']) : String(ids.length);
+  const retries = d.of([[], [], ['RETRYCOUNT', d.of(['0', '5', '-1', 'x'])]]);
+  const parts = [['IDS', count, ...ids], retries, d.some(['FORCE'], 0.3)];
+  const mode = d.random.chance(0.02) ? 'BAD' : d.of(['FAIL', 'silent']);
+  return [
+    'XNACK',
+    stream(d),
+    group(d),
+    mode,
+    ...(d.random.chance(0.2) ? parts.toReversed() : parts).flat(),
+  ];
+}
+
+function trimming(d: Draw): string[] {
+  const threshold = d.of([
+    ['MAXLEN', String(d.random.below(9))],
+    ['MINID', id(d)],
+  ]);
+  const policy = d.some([d.of(['KEEPREF', 'DELREF', 'ACKED', 'acked'])], 0.9);
+  return [
+    ...d.of([
+      [...policy, ...threshold],
+      [...threshold, ...policy],
+    ]),
+    ...d.some(['ACKED'], 0.03),
+  ];
+}
+
+const RELEASES: readonly Generator[] = [
+  ...STREAMS.slice(0, 4),
+  ...STREAMS.slice(-3),
+  release,
+  (d) => ['XTRIM', stream(d), ...trimming(d)],
+  (d) => ['XADD', stream(d), ...trimming(d), '1-*', 'f', 'v'],
+  (d) => ['XACK', stream(d), group(d), id(d), id(d), id(d)],
+  (d) => ['XPENDING', stream(d), group(d), 'IDLE', '3600000', '-', '+', '9'],
+  (d) => ['XAUTOCLAIM', stream(d), group(d), 'c', '3600000', '0', 'COUNT', '2'],
+  (d) => ['XCLAIM', stream(d), group(d), 'd', '3600000', id(d)],
 ];
 
 function fields(d: Draw, value: readonly string[] = []): string[] {
@@ -216,6 +286,8 @@ const SLOTS: readonly Generator[] = [
 const SEQUENCES: readonly [string, CondaServerName, readonly Generator[], number][] = [
   ['MSETEX, DELEX, DIGEST and the comparisons of SET', 'redis-8.8', STRINGS, 40],
   ['XACKDEL, XDELEX and XREAD +', 'redis-8.8', STREAMS, 100],
+  ['INCREX', 'redis-8.8', COUNTERS, 41],
+  ['XNACK, and the policies of XADD and XTRIM', 'redis-8.8', RELEASES, 101],
   ['hash field expiry', 'redis-8.8', FIELD_EXPIRY, 40],
   ['NOVALUES, NOSCORES, CLIENT CAPA and CLIENT KILL MAXAGE', 'valkey-9.1', SCANS, 10],
   ['CLUSTER SLOT-STATS', 'valkey-9.1', SLOTS, 2],
@@ -264,9 +336,90 @@ test.skipIf(!hasServer('redis-8.8'))(
   },
 );
 
+const linesOf = (text: string): Line[] => text.split(/;|\n */).map((line) => line.split(' '));
+
+test.skipIf(!hasServer('redis-8.8'))(
+  'DELREF and ACKED trim a stream of several nodes like Redis',
+  async () => {
+    const { compare } = await pairWith('redis-8.8', '2');
+    const random = new Prng(1);
+    const d = new Draw(random, Date.now());
+    const ids = Array.from({ length: 450 }, (_, i) => `${i + 1}-0`);
+    await compare([
+      ...ids.map((one) => ['XADD', '{s}', one, 'f', 'v']),
+      ...linesOf(`XGROUP CREATE {s} g 0;XREADGROUP GROUP g c COUNT 420 STREAMS {s} >
+      XGROUP CREATE {s} h 0;XREADGROUP GROUP h c COUNT 430 NOACK STREAMS {s} >`),
+      ['XACK', '{s}', 'g', ...ids.filter(() => random.chance(0.6))],
+    ]);
+    for (let round = 0; round < 40; round++) {
+      const trim = (): Line => {
+        const [operator, ...limit] = d.of([
+          ['='],
+          ['~'],
+          ['~', 'LIMIT', String(random.below(300))],
+        ]);
+        const threshold = [d.of(['MAXLEN', 'MINID']), operator, String(random.below(460))];
+        return ['XTRIM', '{s}2', ...threshold, ...limit, d.of(['ACKED', 'ACKED', 'DELREF'])];
+      };
+      const reads = linesOf('XRANGE {s}2 - +;XPENDING {s}2 g;XINFO GROUPS {s}2');
+      await compare([['COPY', '{s}', '{s}2', 'REPLACE'], trim(), trim(), ...reads], round);
+    }
+  },
+);
+
+test.skipIf(!hasServer('redis-8.8'))(
+  'XNACK FATAL sets the highest delivery count, like Redis',
+  async () => {
+    const { compare } = await pairWith('redis-8.8', '2');
+    await compare(
+      linesOf(`XADD s 1 f v;XGROUP CREATE s g 0;XREADGROUP GROUP g c STREAMS s >;XNACK s g FATAL IDS 1 1
+      XPENDING s g - + 1;XINFO GROUPS s;XAUTOCLAIM s g d 9999999999999 0;XREADGROUP GROUP g d STREAMS s 0
+      XNACK s g FAIL IDS 1 1;XPENDING s g - + 1`),
+    );
+  },
+);
+
+test.skipIf(!hasServer('valkey-9.1'))(
+  'CLUSTERSCAN returns the same keys and errors as Valkey',
+  async () => {
+    const { redis, send, compare } = await pairWith('valkey-9.1', '2');
+    await compare(
+      Array.from({ length: 300 }, (_, i) => [i % 3 ? 'SET' : 'SADD', `{${i % 7}}${i}`, 'v']),
+    );
+    await compare(
+      linesOf(`CLUSTERSCAN x;CLUSTERSCAN 1;CLUSTERSCAN 0-{a}-x;CLUSTERSCAN 0-{a}-0 SLOT 5;CLUSTERSCAN 0 SLOT 16384
+      CLUSTERSCAN 0 SLOT 1 SLOT 1;CLUSTERSCAN x COUNT 0;CLUSTERSCAN 0 BAD;CLUSTERSCAN 0 MATCH {a}* SLOT 4
+      CLUSTERSCAN 0-{a}-0 MATCH {b}*;CLUSTERSCAN 0-{a}-0 SLOT 15495`),
+    );
+    const scan = async (
+      call: (line: Line) => string | Promise<string>,
+      options: Line,
+    ): Promise<string[]> => {
+      const found: string[] = [];
+      let cursor = '0';
+      do {
+        const [next, keys] = readPlain(await call(['CLUSTERSCAN', cursor, ...options])) as [
+          string,
+          string[],
+        ];
+        cursor = next;
+        found.push(...keys);
+      } while (cursor !== '0');
+      return found.sort();
+    };
+    for (const options of linesOf(
+      'COUNT 1;COUNT 1000;TYPE set;MATCH *1;MATCH {3}*;MATCH {3}10;MATCH ?3}*;SLOT 9842',
+    )) {
+      const theirs = await scan((line) => redis.call(...line), options);
+      expect(theirs.length, options.join(' ')).toBeGreaterThan(0);
+      expect(await scan(send, options), options.join(' ')).toEqual(theirs);
+    }
+  },
+);
+
 for (const [name, commands] of [
-  ['redis-8.8', ['msetex', 'delex', 'digest', 'xackdel', 'xdelex']],
-  ['valkey-9.1', ['client|capa', 'cluster|slot-stats']],
+  ['redis-8.8', ['msetex', 'delex', 'digest', 'increx', 'xackdel', 'xdelex', 'xnack']],
+  ['valkey-9.1', ['client|capa', 'cluster|slot-stats', 'clusterscan']],
 ] as const) {
   test.skipIf(!hasServer(name))(`COMMAND INFO of the new commands matches ${name}`, async () => {
     const { redis, send } = await pairWith(name, '3');

@@ -24,10 +24,13 @@ const WRITES =
   ZADD z 1 a 2 b;BZMPOP 0 1 z MIN;GEOADD z 1 1 g;PFADD p a;PFCOUNT p
   XADD x 1 a b;XADD x 2 a b;XADD x 3 a b;XADD x 4 a b;XADD x MAXLEN ~ 2 LIMIT 10 5-* a b;XGROUP CREATE x g 0
   XREADGROUP GROUP g c COUNT 4 STREAMS x >;XAUTOCLAIM x g d 0 0 COUNT 1;XACK x g 2;XTRIM x MAXLEN 1 ACKED
-  XADD x DELREF MINID 2 * a b;XACKDEL x g IDS 1 3;XADD x IDMP p i * a b;XADD x IDMPAUTO p * a c;SET end-of-stream 1`);
+  XADD x DELREF MINID 2 * a b;XACKDEL x g IDS 1 3;XADD x IDMP p i * a b;XADD x IDMPAUTO p * a c
+  XADD y 1 a b;XADD y 2 a b;XADD y 3 a b;XGROUP CREATE y g 0;XREADGROUP GROUP g c COUNT 2 STREAMS y >
+  XNACK y g FATAL IDS 1 1;XNACK y g SILENT IDS 2 2 3 FORCE;INCREX n BYFLOAT 9.5 UBOUND 4.5 SATURATE;SET end-of-stream 1`);
 const READS =
   linesOf(`MGET a b c d e f n;PEXPIRETIME a;PEXPIRETIME e;PEXPIRETIME n;HMGET h a b c d e f;SORT_RO s
-  LRANGE l 0 -1;ZRANGE z 0 -1;PFCOUNT p;XRANGE x - +;XPENDING x g`);
+  LRANGE l 0 -1;ZRANGE z 0 -1;PFCOUNT p;XRANGE x - +;XPENDING x g;XPENDING y g
+  XPENDING y g IDLE 3600000 - + 9`);
 
 function dataCommandsOf(stream: string): string[][] {
   const bytes = fromLatin1(stream.slice(stream.indexOf('*2\r\n$6\r\nSELECT')));

@@ -1,4 +1,5 @@
 /** Streams, with their groups, consumers and pending entries. */
+import { RELEASED_OWNER } from '#base/pending-entry.ts';
 import { contrast, quote } from '#base/printable.ts';
 import type { KeyAccess } from '#copy/client/client.ts';
 import { recordOf, type Value } from '#clients/redis/connection.ts';
@@ -68,15 +69,19 @@ function nameDifference(noun: string, [a, b]: [string[], string[]]): string | nu
   return null;
 }
 
+function ownerOf(consumer: string): string {
+  return consumer === RELEASED_OWNER ? '' : consumer;
+}
+
 /** Omits idle times and the counters behind `lag`, which differ even between Redis and its replicas. */
 async function groupDifference(transfer: Transfer, group: string): Promise<string | null> {
-  // Holdfast assigns entries that XNACK released to a consumer with the empty name.
+  // A server without XNACK shows the owner of released entries as a consumer. In earlier copies its name is empty.
   const names = await readBoth(transfer, async (key) =>
-    (await consumers(key, group)).filter((consumer) => consumer !== ''),
+    (await consumers(key, group)).filter((consumer) => ownerOf(consumer) !== ''),
   );
   const mismatch = await firstMismatch<string[]>(transfer, async function* (key) {
     for await (const rows of pending(key, group))
-      yield rows.map(([id, consumer, , deliveries]) => [id, consumer, deliveries]);
+      yield rows.map(([id, consumer, , deliveries]) => [id, ownerOf(consumer), deliveries]);
   });
   return nameDifference('consumer', names) ?? (mismatch && describeRow('pending entry', mismatch));
 }
@@ -137,8 +142,14 @@ async function rebuildGroup(
   await target('XGROUP CREATE', name, lastId, ...option('ENTRIESREAD', entriesRead));
   for (const consumer of await consumers(source, name))
     await target('XGROUP CREATECONSUMER', name, consumer);
-  const claim = ([id, consumer, idleMs, count]: Pending): Promise<unknown> =>
-    target('XCLAIM', name, consumer, 0, id, 'IDLE', idleMs, 'RETRYCOUNT', count, 'FORCE', 'JUSTID');
+  const claim = ([id, consumer, idleMs, count]: Pending): Promise<unknown> => {
+    // XPENDING reports a negative idle time for an entry that XNACK released.
+    const delivery =
+      consumer === '' && Number(idleMs) < 0
+        ? [RELEASED_OWNER, 0, id, 'TIME', 0]
+        : [consumer, 0, id, 'IDLE', idleMs];
+    return target('XCLAIM', name, ...delivery, 'RETRYCOUNT', count, 'FORCE', 'JUSTID');
+  };
   for await (const rows of pending(source, name)) await Promise.all(rows.map(claim));
 }
 

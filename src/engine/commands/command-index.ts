@@ -155,7 +155,8 @@ export class CommandEntry {
     this.isExec = container === null && spec.name === 'exec';
     this.inSubscribedMode = container === null && IN_SUBSCRIBED_MODE.has(spec.name);
     this.hasKeys = spec.keys.length > 0;
-    this.looksUpKeys = this.hasKeys && spec.group !== 'scripting' && spec.group !== 'pubsub';
+    this.looksUpKeys =
+      spec.group !== 'scripting' && spec.keys.some((key) => !key.flags.includes('not_key'));
     this.mayTouchAnyKey =
       this.isExec || spec.group === 'scripting' || (spec.scope === 'whole' && !this.hasKeys);
     this.isAboutChannels = spec.group === 'pubsub';

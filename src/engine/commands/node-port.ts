@@ -129,6 +129,8 @@ export interface NodePort {
   /** Returns all shards, with the endpoints of `listener`. This member is included once its shard is formed. */
   clusterShards(listener: string): readonly ClusterShard[];
   countKeysInSlot(slot: number): number;
+  /** Returns true if this member's shard serves the slot, and therefore has all of its keys. */
+  owns(slot: number): boolean;
   keysInSlot(slot: number, limit: number): readonly Uint8Array[];
   clients(filter: ClientFilter): readonly SessionPort[];
   /** Closes the connections that match; returns how many. */

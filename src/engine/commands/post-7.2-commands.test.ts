@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { fromLatin1 } from '#base/bytes.ts';
+import { RELEASED_OWNER } from '#base/pending-entry.ts';
 import { REDIS_CATALOG } from '#protocol/acl/redis-commands.ts';
 import { OPEN_USER, type TestClient, TestHost } from '#node/session/testing/host.ts';
 import { CommandIndex } from './command-index.ts';
@@ -26,6 +28,7 @@ test('engine version 7.2 rejects later commands and options', () => {
   expect(client.send('CLIENT', 'KILL', 'MAXAGE', '1')).toBe('-ERR syntax error\r\n');
   expect(client.send('CLIENT', 'CAPA', 'redirect')).toMatch("-ERR unknown subcommand 'CAPA'");
   expect(client.send('XREAD', 'STREAMS', 's', '+')).toMatch('-ERR Invalid stream ID');
+  expect(client.send('XTRIM', 's', 'MAXLEN', 0, 'ACKED')).toBe('-ERR syntax error\r\n');
   expect(client.send('ACL', 'CAT', 'string')).not.toMatch('msetex');
 });
 
@@ -111,4 +114,36 @@ test('the average TTL ignores the expiry of hash fields', () => {
   client.send('SET', 'k', 'v', 'EX', '100');
   client.send('HSETEX', 'h', 'EX', '900000', 'FIELDS', '1', 'f', 'v');
   expect(host.keyspace.averageTtlMs).toBe(100_000);
+});
+
+function sendAll(client: TestClient, lines: string): string[] {
+  return lines.split(/;|\n */).map((line) => client.send(...line.split(' ')));
+}
+
+const THREE_PENDING = `XADD s 1 f v;XADD s 2 f v;XADD s 3 f v;XGROUP CREATE s g 0
+  XREADGROUP GROUP g c STREAMS s >`;
+
+test('XNACK leaves an entry without a consumer, also after DUMP and RESTORE', () => {
+  const client = connect('7.3');
+  sendAll(client, `${THREE_PENDING};XNACK s g FATAL IDS 1 2`);
+  const dump = client.send('DUMP', 's');
+  client.send('RESTORE', 's', 0, fromLatin1(dump.slice(dump.indexOf('\n') + 1, -2)), 'REPLACE');
+  expect(client.send('XPENDING', 's', 'g', 'IDLE', 1e15, '-', '+', 9)).toBe(
+    '*1\r\n*4\r\n$3\r\n2-0\r\n$0\r\n\r\n:-1\r\n:9223372036854775807\r\n',
+  );
+  const shown = sendAll(client, 'XINFO STREAM s FULL;XINFO CONSUMERS s g;XPENDING s g');
+  expect(shown.join()).not.toContain(RELEASED_OWNER);
+  expect(shown[1]).toMatch(/^\*1\r/);
+});
+
+test('XADD with DELREF adds nothing if its trimming would exceed the limit on a write', () => {
+  const host = hostOf('7.3');
+  const client = host.connect();
+  const group = 'g'.repeat(1000);
+  for (let id = 1; id <= 200; id++) client.send('XADD', 's', id, 'f', 'v');
+  sendAll(client, `XGROUP CREATE s ${group} 0;XREADGROUP GROUP ${group} c STREAMS s >`);
+  host.limits = { ...host.limits, writeBytes: 100_000 };
+  host.keyspace.limitBytes = 1;
+  expect(client.send('XADD', 's', 'DELREF', 'MAXLEN', 0, 201, 'f', 'v')).toMatch(/^-/);
+  expect(client.send('XLEN', 's')).toBe(':200\r\n');
 });

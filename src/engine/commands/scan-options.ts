@@ -1,6 +1,8 @@
-/** Parses the cursor and options of SCAN, SSCAN, HSCAN and ZSCAN. */
+/** Parses the cursor and options of SCAN, CLUSTERSCAN, SSCAN, HSCAN and ZSCAN. */
+import { globMatches } from '#base/glob.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
+import { slotAt } from './cluster/cluster-slot.ts';
 import type { CommandContext } from './spec.ts';
 
 const UINT64_MAX = 0xffff_ffff_ffff_ffffn;
@@ -20,10 +22,12 @@ export interface ScanOptions {
   type: string;
   /** NOVALUES or NOSCORES was given. */
   namesOnly: boolean;
+  /** The only slot to scan, or null for all. */
+  slot: number | null;
 }
 
 /** The option that a command accepts besides COUNT and MATCH. */
-export type ExtraOption = 'TYPE' | 'NOVALUES' | 'NOSCORES' | null;
+export type ExtraOption = 'TYPE' | 'TYPE and SLOT' | 'NOVALUES' | 'NOSCORES' | null;
 
 /**
  * Parses argument `i` as a cursor. Writes an error and returns undefined if it is invalid. Like strtoul, it accepts
@@ -47,7 +51,14 @@ export function readScanOptions(
   from: number,
   extra: ExtraOption,
 ): ScanOptions | undefined {
-  const options: ScanOptions = { count: DEFAULT_COUNT, patternAt: 0, type: '', namesOnly: false };
+  const options: ScanOptions = {
+    count: DEFAULT_COUNT,
+    patternAt: 0,
+    type: '',
+    namesOnly: false,
+    slot: null,
+  };
+  const scansKeys = extra === 'TYPE' || extra === 'TYPE and SLOT';
   for (let i = from; i < args.count; i += 2) {
     const hasValue = i + 1 < args.count;
     if (hasValue && args.equalsIgnoreCase(i, 'COUNT')) {
@@ -59,9 +70,16 @@ export function readScanOptions(
       options.count = Math.min(count, MAX_COUNT);
     } else if (hasValue && args.equalsIgnoreCase(i, 'MATCH')) {
       options.patternAt = matchesAll(args, i + 1) ? 0 : i + 1;
-    } else if (hasValue && extra === 'TYPE' && args.equalsIgnoreCase(i, 'TYPE')) {
+    } else if (hasValue && scansKeys && args.equalsIgnoreCase(i, 'TYPE')) {
       options.type = args.latin1(i + 1).toLowerCase();
-    } else if (extra !== null && extra !== 'TYPE' && args.equalsIgnoreCase(i, extra)) {
+    } else if (hasValue && extra === 'TYPE and SLOT' && args.equalsIgnoreCase(i, 'SLOT')) {
+      const isRepeated = options.slot !== null;
+      options.slot = slotAt(args, i + 1);
+      if (isRepeated || options.slot === null) {
+        reply.error(isRepeated ? ERRORS.slotRepeated : ERRORS.slotOutOfRange);
+        return undefined;
+      }
+    } else if (extra !== null && !scansKeys && args.equalsIgnoreCase(i, extra)) {
       options.namesOnly = true;
       // This option has no value.
       i--;
@@ -76,4 +94,20 @@ export function readScanOptions(
 /** Is argument `i` the pattern `*`? */
 export function matchesAll(args: Arguments, i: number): boolean {
   return args.length(i) === 1 && args.bytes[args.start(i)] === 0x2a;
+}
+
+/** Returns true if the key bytes[start, end) with this type passes the TYPE and MATCH options. */
+export function isWanted(
+  args: Arguments,
+  { patternAt, type: wanted }: ScanOptions,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  type: string,
+): boolean {
+  if (wanted !== '' && type.toLowerCase() !== wanted) return false;
+  return (
+    patternAt === 0 ||
+    globMatches(args.bytes, args.start(patternAt), args.end(patternAt), bytes, start, end)
+  );
 }

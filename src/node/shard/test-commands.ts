@@ -38,6 +38,7 @@ export class TestCommands implements TestPort {
   resetStatistics(): void {
     this.#host.statistics.reset();
     this.#host.rateSampler.reset();
+    this.#member.keyspace.lazyFreeCounts.freed = 0;
     Object.assign(this.#member.keyspace.statistics, {
       hits: 0,
       misses: 0,

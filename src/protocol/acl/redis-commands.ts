@@ -418,13 +418,14 @@ function parseTable(table: string): readonly RedisCommand[] {
 }
 
 /**
- * The commands that only engine version 7.3 has. An access string may name them under any version, because a User can
+ * The commands that need engine version 7.3. An access string may name them under any version, because a User can
  * belong to several clusters. They have no categories here, so that ACL CAT lists them only if they can run.
  */
 export const LATER_COMMANDS = `
 hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop
 client|capa cluster|slot-stats delex delifeq digest hexpire hexpireat hexpiretime hgetdel hgetex hpersist hpexpire
-hpexpireat hpexpiretime hpttl hsetex httl msetex script|show xackdel xdelex`
+hpexpireat hpexpiretime hpttl hsetex httl msetex script|show xackdel xdelex
+clusterscan increx xnack`
   .trim()
   .split(/\s/)
   .map((name) => ({ name, container: containerOf(name), categories: [] }));

@@ -268,9 +268,13 @@ export class ReplyWriter {
   /** Writes a double below 10^21 as Redis prints long doubles: 17 decimal places, without trailing zeros. */
   longDouble(value: number): void {
     const text = value.toFixed(17).replace(/\.?0+$/, '');
-    const shown = text === '-0' ? '0' : text;
-    if (this.protocol === 3) this.#ascii(`,${shown}\r\n`);
-    else this.bulkLatin1(shown);
+    this.doubleText(text === '-0' ? '0' : text);
+  }
+
+  /** Writes a double that is already formatted. */
+  doubleText(text: string): void {
+    if (this.protocol === 3) this.#ascii(`,${text}\r\n`);
+    else this.bulkLatin1(text);
   }
 
   /** A boolean: `#t` or `#f`, or 1 or 0 in RESP2. */

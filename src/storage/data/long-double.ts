@@ -32,6 +32,13 @@ export const LONG_DOUBLE_ZERO: LongDouble = {
   exponent: 0,
 };
 
+/** The highest finite value (LDBL_MAX). */
+export const LONG_DOUBLE_MAX: LongDouble = {
+  ...LONG_DOUBLE_ZERO,
+  mantissa: 2n ** BigInt(MANTISSA_BITS) - 1n,
+  exponent: MAX_BITS - MANTISSA_BITS,
+};
+
 const DECIMAL = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d+))?$/;
 const HEXADECIMAL = /^([+-]?)0[xX]([0-9a-fA-F]*)(?:\.([0-9a-fA-F]*))?(?:[pP]([+-]?\d+))?$/;
 const INFINITE = /^([+-]?)inf(?:inity)?$/i;
@@ -71,6 +78,18 @@ export function formatLongDouble(value: LongDouble): string {
   const fraction = text.slice(-DECIMALS).replace(/0+$/, '');
   const unsigned = fraction === '' ? whole : `${whole}.${fraction}`;
   return value.negative && unsigned !== '0' ? `-${unsigned}` : unsigned;
+}
+
+export function negateLongDouble(value: LongDouble): LongDouble {
+  return { ...value, negative: !value.negative };
+}
+
+/** Returns true if `a` is less than `b`. Either may be infinite. */
+export function isLongDoubleBelow(a: LongDouble, b: LongDouble): boolean {
+  if (a.infinite) return a.negative && !(b.infinite && b.negative);
+  if (b.infinite) return !b.negative;
+  const exponent = Math.min(a.exponent, b.exponent);
+  return aligned(a, exponent) < aligned(b, exponent);
 }
 
 function fromDigits(match: RegExpExecArray, base: 10 | 16): LongDouble | undefined {

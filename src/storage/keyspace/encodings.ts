@@ -38,6 +38,8 @@ export function defaultLimits(): EncodingLimits {
 }
 
 const MAX_INTSET_ENTRIES = 2 ** 30;
+/** The size limit of a list node if `list-max-listpack-size` counts elements. */
+const MAX_COUNTED_NODE_BYTES = 8192;
 
 /** The encoding of a set to which bytes[start, end) was added; it has `size` members now. */
 export function setEncodingAfterAdd(
@@ -69,7 +71,10 @@ export function listEncodingAfterGrowing(
 ): number {
   if (encoding === ENCODING_LARGE) return encoding;
   const limit = limits.listMaxListpackSize;
-  const exceeds = limit >= 0 ? size > Math.max(limit, 1) : bytes > nodeBytes(limit);
+  const exceeds =
+    limit >= 0
+      ? size > Math.max(limit, 1) || bytes > MAX_COUNTED_NODE_BYTES
+      : bytes > nodeBytes(limit);
   return exceeds ? ENCODING_LARGE : encoding;
 }
 

@@ -6,7 +6,7 @@ import { HEADER_BYTES } from './record.ts';
 import type { Store } from './store.ts';
 
 /** A cursor is slot * 2^32 + hash. All keys below it have been visited. */
-const SLOT_SPAN = 2 ** 32;
+export const SLOT_SPAN = 2 ** 32;
 const KEYS_FOR_MEAN = 1000;
 
 type KeyScanStore = Pick<Store, 'arena' | 'expiryOf' | 'index' | 'table'>;
@@ -30,8 +30,9 @@ export class KeyScan {
 
   /**
    * Finds about `count` records of a physical database, starting at `cursor`. Returns the next cursor, or 0 at the end.
+   * @param end the scan ends before this table.
    */
-  scan(physicalDb: number, cursor: number, count: number): number {
+  scan(physicalDb: number, cursor: number, count: number, end = endOfTables(physicalDb)): number {
     const { table, index } = this.#store;
     this.count = 0;
     let slot = Math.floor(cursor / SLOT_SPAN);
@@ -41,7 +42,6 @@ export class KeyScan {
       slot = first;
       hash = 0;
     }
-    const end = endOfTables(physicalDb);
     while (slot < end) {
       if (index.counts[slot] > 0) {
         if (this.count >= count) return slot * SLOT_SPAN + hash;

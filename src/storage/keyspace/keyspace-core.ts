@@ -256,6 +256,11 @@ export class KeyspaceCore {
     return this.#compaction.isUrgent;
   }
 
+  /** See `LazyFree.counts`. */
+  get lazyFreeCounts(): { readonly pending: number; freed: number } {
+    return this.store.lazyFree.counts;
+  }
+
   /** See `Compaction.strandedBytes`. */
   get strandedBytes(): number {
     return this.#compaction.strandedBytes;

@@ -246,6 +246,21 @@ export class Keyspace extends KeyspaceCore {
     return next;
   }
 
+  /** Like {@link scan} for database 0, but ends before `endSlot` and only skips expired keys. */
+  scanSlots(cursor: number, endSlot: number, count: number, visit: KeyVisitor): number {
+    const keyScan = this.#keyScan;
+    const next = keyScan.scan(0, cursor, count, endSlot);
+    for (let i = 0; i < keyScan.count; i++) {
+      if (!this.#isExpired(keyScan.records[i])) this.#visit(keyScan.records[i], visit);
+    }
+    return next;
+  }
+
+  /** Identifies the order of a scan, which depends on the hash seed. It does not reveal the seed. */
+  get scanOrder(): number {
+    return this.store.table.hashOf(new Uint8Array(0), 0, 0) >>> 0;
+  }
+
   /** Calls `visit` for every unexpired key of a database. `visit` must not change the keyspace. */
   forEachKey(physicalDb: number, visit: KeyVisitor): void {
     const keyScan = this.#keyScan;

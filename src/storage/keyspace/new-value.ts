@@ -78,6 +78,13 @@ export class NewValue {
     return this.#open.addPart(part);
   }
 
+  /** Sets the times of the stream consumer that the last part named. They are local to this member and not logged. */
+  setConsumerTimes(seenAtMs: number, activeAtMs: number | null): void {
+    const { groups } = this.#store.values.stream;
+    groups.setSeen(seenAtMs);
+    if (activeAtMs !== null) groups.setActive(activeAtMs);
+  }
+
   /** Discards the value, if there is one. */
   discard(): void {
     const builder = this.#builder;

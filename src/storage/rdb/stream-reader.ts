@@ -3,13 +3,12 @@
  * entries in listpack nodes, each with a shared list of field names, then the stream's metadata, then its consumer
  * groups.
  *
- * Holdfast has no equivalent for two kinds of state of Redis 8. The IDs that idempotent producers have used are
- * skipped, because only `XADD IDMP` reads them. A pending entry that `XNACK` released has no consumer, so it is
- * assigned to the consumer with the empty name, which is also the owner that XPENDING reports in Redis. Its delivery
- * time is 0, so any consumer can claim it at once.
+ * The IDs that the idempotent producers of Redis 8 have used are skipped, because only `XADD IDMP` reads them. A
+ * pending entry that `XNACK` released has no consumer, so it is assigned to a reserved one (base/pending-entry.ts).
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
+import { isReleasedOwner, MAX_DELIVERY_COUNT, RELEASED_OWNER_BYTES } from '#base/pending-entry.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { PartMaker } from '#storage/data/stream/parts.ts';
 import { ensure, TooLargeError } from './damage.ts';
@@ -23,8 +22,6 @@ const SAME_FIELDS = 2;
 const ID_BYTES = 16;
 /** The entries-read value that means unknown. Redis writes it as an unsigned integer. */
 const UNKNOWN = -1;
-/** Delivery counts have 32 bits. `XNACK FATAL` sets the highest 64-bit count. */
-const MAX_DELIVERIES = 2 ** 32 - 1;
 
 interface Delivery {
   readonly atMs: number;
@@ -37,8 +34,8 @@ export type StreamPartVisitor = (part: ByteRange) => boolean;
 export class StreamReader {
   /** The number of idempotent producers whose state was skipped. */
   producers = 0;
-  /** The number of pending entries that had no consumer. */
-  releasedEntries = 0;
+  /** Called after the parts of each consumer. `activeAtMs` is null in the formats before Redis 7.2. */
+  onConsumerTimes: ((seenAtMs: number, activeAtMs: number | null) => void) | null = null;
   readonly #input: RdbInput;
   readonly #type: number;
   readonly #visitor: StreamPartVisitor;
@@ -160,24 +157,25 @@ export class StreamReader {
     const pending = new Map<string, Delivery>();
     for (let left = input.length(); left > 0; left--) {
       const key = this.#rawId();
-      const atMs = Number(input.view.getBigInt64(input.skip(8), true));
-      pending.set(key, { atMs, count: Math.min(input.length(), MAX_DELIVERIES) });
+      const atMs = this.#time();
+      pending.set(key, { atMs, count: Math.min(input.length(), MAX_DELIVERY_COUNT) });
     }
     const consumer = new Piece();
-    let hasUnnamed = false;
+    let hasReleasedOwner = false;
     for (let left = input.length(); left > 0; left--) {
       input.string(consumer);
-      hasUnnamed ||= consumer.length === 0;
-      input.skip(consumerTimeBytes(this.#type));
+      hasReleasedOwner ||= isReleasedOwner(consumer);
+      const seenAtMs = this.#time();
+      const activeAtMs = this.#type >= RDB_TYPE.stream3 ? this.#time() : null;
       this.#emit(this.#maker.consumer(group, consumer));
       this.#readOwned(group, consumer, input.length(), pending);
+      this.onConsumerTimes?.(seenAtMs, activeAtMs);
     }
     const released = this.#type >= RDB_TYPE.stream5 ? input.length() : 0;
     if (released > 0) {
-      consumer.allocate(0);
-      if (!hasUnnamed) this.#emit(this.#maker.consumer(group, consumer));
+      consumer.bytesAt(RELEASED_OWNER_BYTES, 0, RELEASED_OWNER_BYTES.length);
+      if (!hasReleasedOwner) this.#emit(this.#maker.consumer(group, consumer));
       this.#readOwned(group, consumer, released, pending);
-      this.releasedEntries += released;
     }
     ensure(pending.size === 0, 'a pending stream entry has no consumer');
   }
@@ -216,6 +214,11 @@ export class StreamReader {
     const at = input.skip(ID_BYTES);
     this.#id.readFrom(input.view, at);
     return latin1(input.bytes, at, at + ID_BYTES);
+  }
+
+  #time(): number {
+    const input = this.#input;
+    return Number(input.view.getBigInt64(input.skip(8), true));
   }
 
   /** Reads an ID that is stored as two integers. */

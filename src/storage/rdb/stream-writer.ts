@@ -4,6 +4,7 @@ import { ByteWriter, equalBytes, latin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import { LebReader } from '#base/leb.ts';
+import { reportedDeliveryCount } from '#base/pending-entry.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { PART } from '#storage/data/stream/parts.ts';
 import { ListpackWriter } from './encodings/listpack-writer.ts';
@@ -15,7 +16,9 @@ const SAME_FIELDS = 2;
 const FIXED_NUMBERS = 3;
 const NODE_ENTRIES = 100;
 const NODE_BYTES = 4096;
-const NO_TIME = 0;
+
+/** Returns when a consumer was last seen, in milliseconds since the epoch. Stream parts do not include that time. */
+export type SeenTimes = (group: Uint8Array, consumer: Uint8Array) => number;
 
 interface Consumer {
   readonly name: Uint8Array;
@@ -88,12 +91,12 @@ export class StreamWriter {
     pending.raw(bytes, at, at + ID_BYTES);
     pending.bigInt64(BigInt(Math.floor(viewOf(bytes).getFloat64(at + ID_BYTES, true))));
     reader.at = at + ID_BYTES + 8;
-    writeLength(pending, reader.read());
+    writeInteger64(pending, BigInt(reportedDeliveryCount(reader.read())));
     group.pendingCount++;
   }
 
-  /** Writes the complete stream. */
-  finish(out: ByteWriter): void {
+  /** Writes the complete stream. Without `seenAtMs`, the consumers have the seen time 0. */
+  finish(out: ByteWriter, seenAtMs: SeenTimes = () => 0): void {
     this.#endNode();
     writeLength(out, this.#nodeCount);
     out.raw(this.#nodes.bytes, 0, this.#nodes.length);
@@ -104,10 +107,14 @@ export class StreamWriter {
     writeId(out, ids, ID_BYTES);
     writeInteger64(out, BigInt(ids.getFloat64(2 * ID_BYTES, true)));
     writeLength(out, this.#groups.size);
-    for (const group of this.#groups.values()) this.#writeGroup(out, group);
+    for (const group of this.#groups.values()) this.#writeGroup(out, group, seenAtMs);
   }
 
-  #writeGroup(out: ByteWriter, { name, head, pending, pendingCount, consumers }: Group): void {
+  #writeGroup(
+    out: ByteWriter,
+    { name, head, pending, pendingCount, consumers }: Group,
+    seenAtMs: SeenTimes,
+  ): void {
     writeBytes(out, name, name.length);
     writeId(out, viewOf(head), 0);
     writeInteger64(out, BigInt(viewOf(head).getFloat64(ID_BYTES, true)));
@@ -116,8 +123,7 @@ export class StreamWriter {
     writeLength(out, consumers.size);
     for (const consumer of consumers.values()) {
       writeBytes(out, consumer.name, consumer.name.length);
-      // A consumer's seen time is local to one member, so it is not exported.
-      out.bigInt64(BigInt(NO_TIME));
+      out.bigInt64(BigInt(Math.floor(seenAtMs(name, consumer.name))));
       writeLength(out, consumer.ids.length / ID_BYTES);
       out.raw(consumer.ids.bytes, 0, consumer.ids.length);
     }

@@ -36,6 +36,8 @@ export interface CollectionVisitor {
  */
 export interface ValueVisitor extends CollectionVisitor {
   addString(value: ByteRange): void;
+  /** Receives the times of the stream consumer that the last part named. `activeAtMs` is null if it is unknown. */
+  setConsumerTimes?(seenAtMs: number, activeAtMs: number | null): void;
   /** If `fieldsExpire` is true, each value of the hash is prefixed with its expiry time (expiring-row.ts). */
   begin(type: CollectionName | typeof JSON_MODULE, fieldsExpire: boolean): void;
 }
@@ -112,7 +114,10 @@ export function readValue(
   }
   if (STREAM_TYPES.has(type)) {
     visitor.begin('stream', false);
-    new StreamReader(input, type, (part) => visitor.addPart(part), maxBytes).read();
+    const stream = new StreamReader(input, type, (part) => visitor.addPart(part), maxBytes);
+    stream.onConsumerTimes = (seenAtMs, activeAtMs) =>
+      visitor.setConsumerTimes?.(seenAtMs, activeAtMs);
+    stream.read();
     return;
   }
   const reader = new CollectionReader(input, visitor);

@@ -2,6 +2,7 @@
  * Counts the elements of quicklists and streams, whose RDB encodings do not start with a count. A caller that converts
  * the value may need the count in advance. Normally only the header of each list node is decompressed.
  */
+import { isReleasedOwner } from '#base/pending-entry.ts';
 import { ensure } from './damage.ts';
 import { Listpack } from './encodings/listpack.ts';
 import { Ziplist } from './encodings/ziplist.ts';
@@ -69,18 +70,18 @@ export class ValueSizes {
         input.skip(ID_BYTES + 8);
         input.length();
       }
-      let hasUnnamed = false;
+      let hasReleasedOwner = false;
       for (let consumers = input.length(); consumers > 0; consumers--) {
         parts++;
         input.string(this.#piece);
-        hasUnnamed ||= this.#piece.length === 0;
+        hasReleasedOwner ||= isReleasedOwner(this.#piece);
         input.skip(consumerTimeBytes(type));
         input.skip(input.length() * ID_BYTES);
       }
       const released = type >= RDB_TYPE.stream5 ? input.length() : 0;
       input.skip(released * ID_BYTES);
       // The reader adds the consumer that owns the released entries.
-      if (released > 0 && !hasUnnamed) parts++;
+      if (released > 0 && !hasReleasedOwner) parts++;
     }
     skipProducers(input, type);
     return parts;

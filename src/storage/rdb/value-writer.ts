@@ -8,7 +8,7 @@ import { invariant } from '#base/invariant.ts';
 import { JsonWriter } from './modules/json-writer.ts';
 import { writeLength } from './lengths.ts';
 import { endPayload } from './payload.ts';
-import { StreamWriter } from './stream-writer.ts';
+import { type SeenTimes, StreamWriter } from './stream-writer.ts';
 import { RDB_TYPE, STREAM_TYPES } from './value-types.ts';
 
 export class ValueWriter {
@@ -65,13 +65,13 @@ export class ValueWriter {
   }
 
   /** Finishes the payload after its last element. */
-  end(): void {
+  end(seenAtMs?: SeenTimes): void {
     if (this.#json !== null) {
       this.#json.finish(this.#out);
       this.overflowed = this.#out.length > this.#maxBytes;
     }
     if (this.overflowed) return;
-    this.#stream?.finish(this.#out);
+    this.#stream?.finish(this.#out, seenAtMs);
     endPayload(this.#out);
   }
 

@@ -47,6 +47,8 @@ const POOLS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^s:(threshold|min-idle-time)$/, ['0', '1', '3', '200']],
   [/^s:(group|consumer)$/, ['g', 'g', 'g', 'h', 'STREAMS']],
   [/^s:(shard)?channel$/, ['app:{a}', 'app:{b}', 'news', '__keyevent@0__:del']],
+  [/^s:(lower|upper)bound$/, [...SMALL, '2.5', 'inf']],
+  [/^s:cursor$/, ['0', ...TAGS.flatMap((tag) => [`0-{${tag}}-0`, `stale-{${tag}}-7`])]],
   [/^s:path$/, JSON_PATHS],
   [/^s:json$/, JSON_VALUES],
   [/^s:encoding$/, ['u8', 'i5', 'i64', 'u63']],

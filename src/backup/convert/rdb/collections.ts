@@ -172,7 +172,6 @@ export class RdbCollections {
     const reader = new StreamReader(input, type, take, Infinity);
     reader.read();
     if (reader.producers > 0) this.#omissions.add('producers', key);
-    if (reader.releasedEntries > 0) this.#omissions.add('releasedEntries', key);
     ensure(count === size, 'a stream has inconsistent counts');
     visitor.end();
   }

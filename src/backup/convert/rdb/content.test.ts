@@ -202,13 +202,9 @@ test('the recent encodings load from chunks of any size, and the skipped state i
   expect(driver.find('tagged')?.expiresAtMs).toBe(5_000_000);
   expect(content.omissions).toEqual([
     'the deduplication state of XADD IDMP (key "idempotentStream4" and 1 more)',
-    'the XNACK marks of pending entries, which now belong to the consumer "" (key "releasedStream")',
     'the metadata that modules attached (key "tagged")',
   ]);
-  expect(content.visibleOmissions).toEqual([
-    expect.stringMatching(/XNACK.*"releasedStream".*XAUTOCLAIM/),
-    expect.stringContaining('"tagged"'),
-  ]);
+  expect(content.visibleOmissions).toEqual([expect.stringContaining('"tagged"')]);
   const valkey = loadRdb(new RdbFile(80).value('h', valkeyHash).end(), { pieceBytes: () => 1 });
   expect(valkey.driver.find('h')?.value).toMatchObject({ times: new Map([['a', 4e12]]) });
   for (const key of Object.keys(ofRedis).filter((name) => name.endsWith('Hash'))) {

@@ -6,7 +6,6 @@ import { clientNameStart } from '#storage/keyspace/databases.ts';
 
 const DESCRIPTIONS = {
   producers: 'the deduplication state of XADD IDMP',
-  releasedEntries: 'the XNACK marks of pending entries, which now belong to the consumer ""',
   metadata: 'the metadata that modules attached',
 } as const;
 
@@ -15,7 +14,6 @@ type Kind = keyof typeof DESCRIPTIONS;
 /** How to remove the state from a server. Null if no command of Holdfast would return that state. */
 const REMEDIES: Readonly<Record<Kind, string | null>> = {
   producers: null,
-  releasedEntries: 'claim these entries with XAUTOCLAIM, or acknowledge them with XACK',
   metadata: 'write these keys again without that module',
 };
 

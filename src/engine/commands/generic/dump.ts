@@ -32,7 +32,7 @@ function run(context: CommandContext): void {
       : new ValueWriter(payload, maxBytes, WRITTEN_RDB_TYPES[form]);
   keyspace.visitFound(writer);
   try {
-    writer.end();
+    writer.end((group, consumer) => seenAtMs(context, group, consumer));
     if (writer.overflowed) reply.limitError(ERRORS.resultTooLarge);
     else if (payload.length === 0) reply.null();
     else reply.bulk(payload.bytes, 0, payload.length);
@@ -41,6 +41,14 @@ function run(context: CommandContext): void {
     reply.error(error.message);
   }
   payload.clear();
+}
+
+/** Returns the seen time of a consumer of the open stream. */
+function seenAtMs({ keyspace }: CommandContext, group: Uint8Array, consumer: Uint8Array): number {
+  const groups = keyspace.streamGroups;
+  groups.find(group, 0, group.length);
+  groups.findConsumer(consumer, 0, consumer.length);
+  return groups.seenAtMs;
 }
 
 export const dump = genericCommand({

@@ -73,6 +73,10 @@ export class LimitedValue implements ValueVisitor {
     return this.#value.addPart(part);
   }
 
+  setConsumerTimes(seenAtMs: number, activeAtMs: number | null): void {
+    this.#value.setConsumerTimes(seenAtMs, activeAtMs);
+  }
+
   #check(bytes: number): void {
     const { keyspace } = this.#context;
     this.#bytes += bytes;

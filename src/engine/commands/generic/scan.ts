@@ -1,7 +1,6 @@
 /** Implements SCAN, which iterates over the keys of the selected database with a cursor. */
-import { globMatches } from '#base/glob.ts';
 import { genericCommand } from '#engine/commands/define.ts';
-import { readCursor, readScanOptions } from '#engine/commands/scan-options.ts';
+import { isWanted, readCursor, readScanOptions } from '#engine/commands/scan-options.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 
 function run(context: CommandContext): void {
@@ -10,17 +9,11 @@ function run(context: CommandContext): void {
   if (cursor === undefined) return;
   const options = readScanOptions(context, 2, 'TYPE');
   if (options === undefined) return;
-  const { patternAt, type: wanted } = options;
-  const patternStart = patternAt === 0 ? 0 : args.start(patternAt);
-  const patternEnd = patternAt === 0 ? 0 : args.end(patternAt);
   reply.array(2);
   const at = reply.beginArray();
   let count = 0;
   const next = keyspace.scan(physicalDb, cursor, options.count, (bytes, start, end, type) => {
-    if (wanted !== '' && type.toLowerCase() !== wanted) return;
-    if (patternAt !== 0 && !globMatches(args.bytes, patternStart, patternEnd, bytes, start, end)) {
-      return;
-    }
+    if (!isWanted(args, options, bytes, start, end, type)) return;
     reply.bulk(bytes, start, end);
     count++;
   });

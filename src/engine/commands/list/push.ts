@@ -2,6 +2,7 @@
 import { KEY, listCommand, oneKey } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
+import { listpackEntryBytes } from '#storage/data/list/listpack-bytes.ts';
 import { findList } from './find-list.ts';
 
 /**
@@ -20,8 +21,12 @@ function pushElements(context: CommandContext, atHead: boolean, onlyIfExists: bo
   const keyStart = args.start(1);
   const keyEnd = args.end(1);
   let size = 0;
+  let overheadBytes = 0;
   for (let i = 2; i < count; i++) {
-    size = lists.push(bytes, keyStart, keyEnd, atHead, bytes, args.start(i), args.end(i));
+    const start = args.start(i);
+    const end = args.end(i);
+    size = lists.push(bytes, keyStart, keyEnd, atHead, bytes, start, end, overheadBytes);
+    if (i + 1 < count) overheadBytes += listpackEntryBytes(bytes, start, end) - (end - start);
   }
   raise(context, atHead ? 'lpush' : 'rpush');
   reply.integer(size);

@@ -91,6 +91,8 @@ export interface InfoData {
     readonly blockedForTime: number;
     /** The keys that blocked clients wait for. */
     readonly awaitedKeys: number;
+    /** Those keys whose deletion also ends a wait. */
+    readonly awaitedDeletions: number;
     /** The clients that have CLIENT TRACKING on. */
     readonly tracking: number;
     readonly inputBufferBytes: number;
@@ -123,6 +125,9 @@ export interface InfoData {
     readonly reservedBytes: number;
     /** Fragmented memory that compaction could not return, and that therefore counts toward `maxmemory`. */
     readonly strandedBytes: number;
+    /** The deleted values that wait to be freed in steps, and those that were freed in that way. */
+    readonly objectsToFree: number;
+    readonly objectsFreed: number;
     readonly peakBytes: number;
     readonly residentBytes: number;
     readonly maxmemoryBytes: number;

@@ -69,7 +69,7 @@ function clients({ clients: c, clusterMode, peers }: InfoData): Fields {
     ['tracking_clients', c.tracking],
     ['clients_in_timeout_table', c.blockedForTime],
     ['total_blocking_keys', c.awaitedKeys],
-    ['total_blocking_keys_on_nokey', 0],
+    ['total_blocking_keys_on_nokey', c.awaitedDeletions],
   ];
 }
 
@@ -147,6 +147,8 @@ function memory({ memory: m, clients: c, scripts: s }: InfoData): Fields {
     ['mem_aof_buffer', m.logBufferBytes],
     ['mem_allocator', 'holdfast'],
     ['active_defrag_running', 0],
+    ['lazyfree_pending_objects', m.objectsToFree],
+    ['lazyfreed_objects', m.objectsFreed],
   ];
 }
 

@@ -2,6 +2,7 @@
  * Helpers for consumer group commands: find or create a consumer, and limit how many pending entries one command
  * changes.
  */
+import { MAX_DELIVERY_COUNT } from '#base/pending-entry.ts';
 import { raise } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 
@@ -22,6 +23,24 @@ export function useConsumer(context: CommandContext, keyAt: number, nameAt: numb
   } else {
     groups.sawConsumer(nowMs);
   }
+}
+
+/** Returns the delivery count after one more delivery. */
+export function incremented(deliveryCount: number): number {
+  return Math.min(deliveryCount + 1, MAX_DELIVERY_COUNT);
+}
+
+/** Returns true if the current pending entry has been idle for `minIdleMs`. A released entry always has. */
+export function isIdleFor({ keyspace }: CommandContext, minIdleMs: number): boolean {
+  const groups = keyspace.streamGroups;
+  return minIdleMs <= 0 || keyspace.nowMs - groups.deliveredAtMs >= minIdleMs || groups.isReleased;
+}
+
+/** Writes the name of the current pending entry's consumer, which is empty for a released entry. */
+export function replyOwner({ keyspace, reply }: CommandContext): void {
+  const groups = keyspace.streamGroups;
+  if (groups.isReleased) reply.bulkLatin1('');
+  else reply.bulkRange(groups.ownerName);
 }
 
 /** The size of the effect that changes one pending entry, excluding the key, group and consumer names. */

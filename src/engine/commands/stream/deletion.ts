@@ -18,12 +18,12 @@ export const DELETED = 1;
 export const STILL_REFERENCED = 2;
 
 /** The size of the effect that deletes or acknowledges one entry, excluding the key and the group name. */
-const EFFECT_BYTES = 32;
+export const EFFECT_BYTES = 32;
 /** ACKED and DELREF look up every ID in every group. This limits the lookups of one command. */
-const MAX_LOOKUPS = 4_000_000;
+export const MAX_LOOKUPS = 4_000_000;
 
 /** Applies a policy to the groups of the open stream. Returns false if the entry must not be deleted. */
-export function releaseEntry(
+function releaseEntry(
   { args, keyspace }: CommandContext,
   policy: Policy | null,
   id: StreamId,
@@ -126,14 +126,17 @@ export class Deletion {
   }
 }
 
+/** The policy, for COMMAND DOCS. */
+export const POLICY_ARGUMENT: ArgumentDoc = {
+  name: 'condition',
+  type: 'oneof',
+  flags: ['optional'],
+  arguments: POLICIES.map((token) => ({ name: token.toLowerCase(), type: 'pure-token', token })),
+};
+
 /** The policy and the IDs, for COMMAND DOCS. */
 export const DELETION_ARGUMENTS: readonly ArgumentDoc[] = [
-  {
-    name: 'condition',
-    type: 'oneof',
-    flags: ['optional'],
-    arguments: POLICIES.map((token) => ({ name: token.toLowerCase(), type: 'pure-token', token })),
-  },
+  POLICY_ARGUMENT,
   {
     name: 'ids',
     type: 'block',

@@ -13,7 +13,7 @@ import {
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { HIGHEST, StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { maxPendingChanges, useConsumer } from './consumers.ts';
+import { incremented, maxPendingChanges, useConsumer } from './consumers.ts';
 import { isCharacter, readId, replyId } from './id-argument.ts';
 import { type ReadForm, ReadOptions } from './read-options.ts';
 import { findGroup, findStream, replyEntry, replyFromHere } from './replies.ts';
@@ -173,7 +173,8 @@ export class StreamReader implements BlockedCommand {
         replyEntry(context);
         // Keep the active time, because the consumer received no new entry.
         const { activeAtMs } = groups;
-        groups.assignPending(args.bytes, start, end, pendingId, nowMs, groups.deliveryCount + 1);
+        const deliveryCount = incremented(groups.deliveryCount);
+        groups.assignPending(args.bytes, start, end, pendingId, nowMs, deliveryCount);
         groups.servedConsumer(activeAtMs);
       } else {
         // The entry was deleted after it was delivered.

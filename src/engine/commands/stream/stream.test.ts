@@ -152,5 +152,5 @@ test('a delivery count stops at its maximum instead of wrapping', () => {
   engine.call('XGROUP', 'CREATE', 's', 'g', '0');
   engine.call('XCLAIM', 's', 'g', 'c', '0', '1-1', 'FORCE', 'RETRYCOUNT', '5000000000');
   engine.call('XCLAIM', 's', 'g', 'c', '0', '1-1');
-  expect(engine.call('XPENDING', 's', 'g', '-', '+', '1')).toContain(':4294967295\r\n');
+  expect(engine.call('XPENDING', 's', 'g', '-', '+', '1')).toContain(':9223372036854775807\r\n');
 });

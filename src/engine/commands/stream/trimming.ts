@@ -1,15 +1,16 @@
 /**
- * Parses and applies the trimming options of XADD and XTRIM (MAXLEN, MINID, `~` and LIMIT), which remove the oldest
- * entries of a stream.
+ * Parses and applies the trimming options of XADD and XTRIM (MAXLEN, MINID, `~`, LIMIT and the policy for pending
+ * entries), which remove the oldest entries of a stream.
  */
 import { pureToken } from '#engine/commands/define.ts';
 import type { ArgumentDoc, CommandContext } from '#engine/commands/spec.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { POLICIES, type Policy, releaseEntry } from './deletion.ts';
+import { POLICIES, type Policy } from './deletion.ts';
 import type { EntryId } from './entry-id.ts';
 import { isCharacter, readId } from './id-argument.ts';
+import { PolicyTrim } from './policy-trim.ts';
 
 /** Without LIMIT, `~` removes at most this many full nodes and at most `MAX_DEFAULT_LIMIT` entries. */
 const DEFAULT_NODES = 100;
@@ -34,7 +35,15 @@ export class Trimming {
   /** True if a followed primary sent IDMP or IDMPAUTO. */
   isIdempotent = false;
   #limitGiven = false;
-  #policy: Policy = 'KEEPREF';
+  /** `=`, which a followed primary also sends in place of `~`. */
+  #isExplicitlyExact = false;
+  #policy: Policy | null = null;
+  /** Null if the command does not accept KEEPREF, DELREF and ACKED. */
+  readonly #byPolicy: PolicyTrim | null;
+
+  constructor(acceptsPolicies: boolean) {
+    this.#byPolicy = acceptsPolicies ? new PolicyTrim() : null;
+  }
 
   /**
    * Parses the options starting at argument 2. For XADD, also parses the ID after them into `entryId` and returns its
@@ -48,7 +57,7 @@ export class Trimming {
     this.keyMustExist = false;
     this.isIdempotent = false;
     this.#limitGiven = false;
-    this.#policy = 'KEEPREF';
+    this.#policy = null;
     let at = 2;
     while (at < args.count) {
       const next = this.#readOption(context, at, entryId !== null);
@@ -63,42 +72,51 @@ export class Trimming {
     return -1;
   }
 
-  /** Trims the existing stream in argument 1 and returns the number of entries removed. */
+  /**
+   * Checks that the open stream may be trimmed after `added` entries are appended. Writes an error and returns false
+   * otherwise.
+   */
+  check(context: CommandContext, added: number): boolean {
+    return this.#preparePolicy(context)?.check(context, added) ?? true;
+  }
+
+  /** Trims the open stream, whose key is argument 1, and returns the number of entries removed. */
   run(context: CommandContext): number {
     if (this.by === 'nothing') return 0;
-    if (this.#policy !== 'KEEPREF') return this.#trimByPolicy(context);
+    const byPolicy = this.#preparePolicy(context);
+    if (byPolicy !== null) return byPolicy.run(context);
     const { args, keyspace } = context;
     const limit = this.by === 'length' ? this.#byLength : this.#byId;
-    const hasDefault = this.approximate && !this.#limitGiven;
-    const most = hasDefault ? defaultLimit(keyspace.limits.streamNodeMaxEntries) : this.limit;
+    const most = this.#mostRemoved(context);
     const { bytes } = args;
     return keyspace.streams.trim(bytes, args.start(1), args.end(1), limit, !this.approximate, most);
   }
 
-  #trimByPolicy(context: CommandContext): number {
-    const { args, keyspace } = context;
-    const { streams } = keyspace;
-    const key = [args.bytes, args.start(1), args.end(1)] as const;
-    const id = new StreamId();
-    let removed = 0;
-    let isFirst = true;
-    while (keyspace.peek(...key) === 'stream' && streams.seek(id)) {
-      id.copyFrom(streams.id);
-      const isDone =
-        this.by === 'length'
-          ? streams.length <= this.#byLength.maxLength
-          : id.compare(this.#byId.minId) >= 0;
-      if (isDone) break;
-      if (releaseEntry(context, this.#policy, id)) {
-        if (isFirst) streams.removeFirst(...key, 1);
-        else streams.delete(...key, id);
-        removed++;
-      } else {
-        isFirst = false;
-      }
-      if (!id.increment()) break;
-    }
-    return removed;
+  #mostRemoved({ keyspace }: CommandContext): number {
+    const hasDefault = this.approximate && !this.#limitGiven;
+    return hasDefault ? defaultLimit(keyspace.limits.streamNodeMaxEntries) : this.limit;
+  }
+
+  /** Returns null unless the command trims with DELREF or ACKED. */
+  #preparePolicy(context: CommandContext): PolicyTrim | null {
+    const trim = this.#byPolicy;
+    const policy = this.#policy;
+    if (trim === null || policy === null || policy === 'KEEPREF' || this.by === 'nothing')
+      return null;
+    trim.keepsReferenced = policy === 'ACKED';
+    trim.minId = this.by === 'id' ? this.#byId.minId : null;
+    trim.maxLength = this.#byLength.maxLength;
+    trim.limit = this.#mostRemoved(context);
+    // A followed primary replaces `~` and its threshold with `=` and the length that it reached.
+    trim.stopsAtNode = !(context.keyspace.isReplicating && this.#isExplicitlyExact);
+    return trim;
+  }
+
+  /** Parses the first KEEPREF, DELREF or ACKED. Returns false for any other argument. */
+  #readPolicy(args: Arguments, at: number): boolean {
+    if (this.#byPolicy === null || this.#policy !== null) return false;
+    for (const policy of POLICIES) if (args.equalsIgnoreCase(at, policy)) this.#policy = policy;
+    return this.#policy !== null;
   }
 
   /** Parses an option that only a followed primary may send. Returns the number of its arguments, or 0. */
@@ -110,10 +128,7 @@ export class Trimming {
       this.isIdempotent = true;
       return isAutomatic ? 2 : 3;
     }
-    const policy = POLICIES.find((name) => args.equalsIgnoreCase(at, name));
-    if (policy === undefined) return 0;
-    this.#policy = policy;
-    return 1;
+    return 0;
   }
 
   /**
@@ -136,6 +151,7 @@ export class Trimming {
       this.#limitGiven = true;
       return at + 2;
     }
+    if (this.#readPolicy(args, at)) return at + 1;
     if (!adding) {
       reply.error(ERRORS.syntax);
       return -1;
@@ -157,6 +173,7 @@ export class Trimming {
       this.approximate = isCharacter(args, at, TILDE);
       at++;
     }
+    this.#isExplicitlyExact = at > optionAt + 1 && !this.approximate;
     if (by === 'length') {
       this.#byLength.maxLength = readCount(context, at, ERRORS.streamLengthNegative);
       if (this.#byLength.maxLength < 0) return -1;

@@ -1,18 +1,20 @@
 /** Implements XADD, which appends an entry to a stream and can trim the stream. */
-import { KEY, oneKey, streamCommand } from '#engine/commands/define.ts';
+import { defineCommand, KEY, oneKey, streamCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { HIGHEST, LOWEST } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
+import { POLICY_ARGUMENT } from './deletion.ts';
 import { EntryId } from './entry-id.ts';
 import { replyId } from './id-argument.ts';
 import { findStream } from './replies.ts';
 import { TRIM_ARGUMENTS, Trimming } from './trimming.ts';
 
-const trimming = new Trimming();
+const plainTrimming = new Trimming(false);
+const trimmingWithPolicies = new Trimming(true);
 const entryId = new EntryId();
 
-function run(context: CommandContext): void {
+function run(context: CommandContext, trimming: Trimming): void {
   const { args, keyspace, reply } = context;
   const idAt = trimming.read(context, entryId);
   if (idAt < 0) return;
@@ -45,6 +47,7 @@ function run(context: CommandContext): void {
     reply.error(ERRORS.entryIdNotHigher);
     return;
   }
+  if (found === 'found' && !trimming.check(context, 1)) return;
   append(context, fieldsAt);
   replyId(reply, entryId.id);
   raise(context, 'xadd');
@@ -101,5 +104,12 @@ export const xadd = streamCommand({
     },
   ],
   tips: ['nondeterministic_output'],
-  run,
+  run: (context) => run(context, plainTrimming),
+});
+
+/** The variant that accepts KEEPREF, DELREF and ACKED, which Redis 8.2 added. */
+export const xaddWithPolicies = defineCommand({
+  ...xadd,
+  arguments: xadd.arguments?.toSpliced(2, 0, POLICY_ARGUMENT),
+  run: (context) => run(context, trimmingWithPolicies),
 });

@@ -4,7 +4,7 @@ import { mayGrow } from '#engine/commands/memory-limits.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { maxPendingChanges, useConsumer } from './consumers.ts';
+import { incremented, isIdleFor, maxPendingChanges, useConsumer } from './consumers.ts';
 import { readRangeStart, replyId } from './id-argument.ts';
 import { findGroupOfKey, replyEntry } from './replies.ts';
 
@@ -68,8 +68,8 @@ function claim(context: CommandContext, most: number, minIdleMs: number, onlyIds
     if (!streams.find(id)) {
       groups.acknowledge(bytes, start, end, id);
       deleted.push(String(id));
-    } else if (minIdleMs <= 0 || nowMs - groups.deliveredAtMs >= minIdleMs) {
-      const deliveryCount = groups.deliveryCount + (onlyIds ? 0 : 1);
+    } else if (isIdleFor(context, minIdleMs)) {
+      const deliveryCount = onlyIds ? groups.deliveryCount : incremented(groups.deliveryCount);
       if (onlyIds) replyId(reply, id);
       else replyEntry(context);
       groups.assignPending(bytes, start, end, id, nowMs, deliveryCount);

@@ -1,15 +1,13 @@
 /** Implements XCLAIM, which transfers pending stream entries to another consumer of the group. */
+import { MAX_DELIVERY_COUNT } from '#base/pending-entry.ts';
 import { KEY, oneKey, optionalToken, streamCommand } from '#engine/commands/define.ts';
 import { mayGrow } from '#engine/commands/memory-limits.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { maxPendingChanges, useConsumer } from './consumers.ts';
+import { isIdleFor, maxPendingChanges, useConsumer } from './consumers.ts';
 import { parseId, readId, replyId } from './id-argument.ts';
 import { findGroupOfKey, replyEntry } from './replies.ts';
-
-/** A pending entry stores its count in 32 bits. */
-const MAX_DELIVERY_COUNT = 2 ** 32 - 1;
 
 const id = new StreamId();
 const lastId = new StreamId();
@@ -110,7 +108,7 @@ function claim(context: CommandContext, minIdleMs: number): boolean {
   }
   const isPending = groups.seekPending(id, false) && groups.pendingId.compare(id) === 0;
   if (!isPending && !options.force) return false;
-  if (isPending && minIdleMs > 0 && nowMs - groups.deliveredAtMs < minIdleMs) return false;
+  if (isPending && !isIdleFor(context, minIdleMs)) return false;
   let deliveryCount = isPending ? groups.deliveryCount : 1;
   if (options.deliveryCount >= 0) deliveryCount = options.deliveryCount;
   else if (!options.onlyIds) deliveryCount++;

@@ -1,9 +1,11 @@
 /** Implements XINFO, which reports the state of a stream, its consumer groups and their consumers. */
+import { reportedDeliveryCount } from '#base/pending-entry.ts';
 import { KEY, oneKey, pureToken, streamCommand } from '#engine/commands/define.ts';
 import { helpOf } from '#engine/commands/help.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { HIGHEST, LOWEST } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
+import { replyOwner } from './consumers.ts';
 import { replyId } from './id-argument.ts';
 import { findGroup, findStream, replyEntries, replyEntry } from './replies.ts';
 
@@ -124,11 +126,8 @@ function replyProgress({ keyspace, reply }: CommandContext): void {
 }
 
 /** Writes the first `count` pending entries of the current group or consumer. */
-function replyPending(
-  { keyspace, reply }: CommandContext,
-  count: number,
-  ofConsumer: boolean,
-): void {
+function replyPending(context: CommandContext, count: number, ofConsumer: boolean): void {
+  const { keyspace, reply } = context;
   const groups = keyspace.streamGroups;
   reply.array(count);
   for (let left = count; left > 0; left--) {
@@ -136,9 +135,9 @@ function replyPending(
     else groups.nextPending();
     reply.array(ofConsumer ? 3 : 4);
     replyId(reply, groups.pendingId);
-    if (!ofConsumer) reply.bulkRange(groups.ownerName);
+    if (!ofConsumer) replyOwner(context);
     reply.integer(groups.deliveredAtMs);
-    reply.integer(groups.deliveryCount);
+    reply.integer(reportedDeliveryCount(groups.deliveryCount));
   }
 }
 

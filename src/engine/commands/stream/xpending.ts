@@ -1,8 +1,10 @@
 /** Implements XPENDING, which reports the entries that were delivered to a consumer group but not acknowledged. */
+import { reportedDeliveryCount } from '#base/pending-entry.ts';
 import { KEY, oneKey, streamCommand } from '#engine/commands/define.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { LOWEST, StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
+import { isIdleFor, replyOwner } from './consumers.ts';
 import { readRangeEnd, readRangeStart, replyId } from './id-argument.ts';
 import { findGroupOfKey } from './replies.ts';
 
@@ -80,11 +82,12 @@ function replyOverview({ keyspace, reply }: CommandContext): void {
  * entries.
  */
 function replyPending(
-  { args, keyspace, reply }: CommandContext,
+  context: CommandContext,
   consumerAt: number,
   most: number,
   minIdleMs: number,
 ): void {
+  const { args, keyspace, reply } = context;
   const { streamGroups: groups, nowMs } = keyspace;
   const ofConsumer = consumerAt < args.count;
   const { bytes } = args;
@@ -97,14 +100,13 @@ function replyPending(
   let isThere = most > 0 && groups.seekPending(start, ofConsumer);
   for (; isThere && count < most; isThere = groups.nextPending()) {
     if (groups.pendingId.compare(end) > 0) break;
-    const idleMs = nowMs - groups.deliveredAtMs;
-    if (minIdleMs !== 0 && idleMs < minIdleMs) continue;
+    if (!isIdleFor(context, minIdleMs)) continue;
     count++;
     reply.array(4);
     replyId(reply, groups.pendingId);
-    reply.bulkRange(groups.ownerName);
-    reply.integer(Math.max(0, idleMs));
-    reply.integer(groups.deliveryCount);
+    replyOwner(context);
+    reply.integer(groups.isReleased ? -1 : Math.max(0, nowMs - groups.deliveredAtMs));
+    reply.integer(reportedDeliveryCount(groups.deliveryCount));
   }
   reply.endArray(at, count);
 }

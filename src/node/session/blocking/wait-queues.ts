@@ -48,6 +48,13 @@ export class WaitQueues {
     return this.#queues.size;
   }
 
+  /** Counts the keys whose deletion wakes a waiter. */
+  countWakingOnDelete(): number {
+    let count = 0;
+    for (const { wakeOnDelete } of this.#queues.values()) if (wakeOnDelete > 0) count++;
+    return count;
+  }
+
   /** Returns the blocked sessions in the order in which they blocked. */
   sessions(): Session[] {
     return [...this.#waiting.keys()];

@@ -191,3 +191,16 @@ test('XREADGROUP stays blocked for its redirect after its stream has migrated to
   expect(writer.send('set', 'other', 'v')).toBe('+OK\r\n');
   expect(reader.connection.take()).toBe('');
 });
+
+test('only the keys of a blocked XREADGROUP count as waiting for a deletion', () => {
+  const { host, clients } = setUp(4);
+  const [reader, other, popper, writer] = clients;
+  const { waker } = host.runner;
+  writer.send('xgroup', 'create', 's', 'g', '$', 'mkstream');
+  popper.send('blpop', 'l', 0);
+  for (const client of [reader, other])
+    client.send('xreadgroup', 'group', 'g', 'c', 'block', 0, 'streams', 's', '>');
+  expect([waker.awaitedKeys, waker.awaitedDeletions]).toEqual([2, 1]);
+  writer.send('del', 's');
+  expect([waker.awaitedKeys, waker.awaitedDeletions]).toEqual([1, 0]);
+});

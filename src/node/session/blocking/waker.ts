@@ -61,6 +61,11 @@ export class Waker {
     return this.#waitQueues.keyCount;
   }
 
+  /** The number of those keys whose deletion also ends a wait, as it does for XREADGROUP. */
+  get awaitedDeletions(): number {
+    return this.#waitQueues.countWakingOnDelete();
+  }
+
   /** Registers the running command as blocked. Its connection runs nothing else until the command replies. */
   add(session: Session, entry: CommandEntry, command: BlockedCommand): void {
     session.blockedEntry = entry;

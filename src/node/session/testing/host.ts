@@ -476,6 +476,10 @@ class TestNode implements NodePort {
     return this.#host.keyspace.countKeysInSlot(slot);
   }
 
+  owns(slot: number): boolean {
+    return this.#host.owns(slot);
+  }
+
   keysInSlot(slot: number, limit: number): readonly Uint8Array[] {
     return this.#host.keyspace.keysInSlot(slot, limit);
   }

@@ -48,7 +48,10 @@ export type ViewedMember = InfoMember &
   Pick<MemberState, 'formatLevel' | 'shardTimeMs' | 'users'>;
 type ViewedHost = InfoHost &
   TestedHost &
-  Pick<ServingView, 'electing' | 'gate' | 'keyspace' | 'search' | 'slowCommands' | 'turnMs'>;
+  Pick<
+    ServingView,
+    'electing' | 'gate' | 'keyspace' | 'owns' | 'search' | 'slowCommands' | 'turnMs'
+  >;
 
 export class NodeView implements NodePort {
   readonly commands: CommandIndex;
@@ -166,6 +169,10 @@ export class NodeView implements NodePort {
 
   countKeysInSlot(slot: number): number {
     return this.#host.keyspace.countKeysInSlot(slot);
+  }
+
+  owns(slot: number): boolean {
+    return this.#host.owns(slot);
   }
 
   keysInSlot(slot: number, limit: number): readonly Uint8Array[] {

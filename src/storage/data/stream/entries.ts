@@ -268,6 +268,11 @@ export class StreamEntries {
     return count;
   }
 
+  /** The number of entries in the node of the current entry. */
+  get countInNode(): number {
+    return this.#chain.word(this.#node, COUNT);
+  }
+
   /** Estimates the size of the entries if each stored its own names and full id. Assumes a single node. */
   fullBytes(anchor: number): number {
     const chain = this.#chain;

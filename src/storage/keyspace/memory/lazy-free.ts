@@ -28,11 +28,15 @@ interface DeadCollection {
   root: number;
   /** Estimated memory size. */
   bytes: number;
+  /** 1, or 0 if the collection was already counted as a key of a dropped part. */
+  readonly objects: number;
 }
 
 export class LazyFree implements KeptReceiver {
   /** True while a snapshot scan runs. */
   scanning = false;
+  /** The number of queued values, and of those that were queued and are now freed. */
+  readonly counts = { pending: 0, freed: 0 };
   readonly #arena: Arena;
   readonly #table: Table;
   readonly #values: Values;
@@ -43,12 +47,14 @@ export class LazyFree implements KeptReceiver {
   /** The sum of their estimated sizes. */
   #collectionBytes = 0;
   readonly #parts: DroppedPart[] = [];
+  /** The number of keys that each part had when it was queued. */
+  readonly #partKeys: number[] = [];
   /** Progress in the first part: the slot, and the cursor of the pass that frees the values. */
   #slot = 0;
   #cursor = 0;
   #valuesFreed = false;
   #heap: ExpiryHeap | null = null;
-  readonly #visit = (record: number): void => this.#freeValueOf(record);
+  readonly #visit = (record: number): void => this.#freeValueOf(record, 0);
 
   /** @param measured separate cursors for measuring, which iterates over collections. */
   constructor(arena: Arena, table: Table, values: Values, measured: Values, large: LargeValues) {
@@ -72,7 +78,7 @@ export class LazyFree implements KeptReceiver {
 
   /** Frees a record that is in no index, and its value. */
   releaseRecord(record: number): void {
-    this.#freeValueOf(record);
+    this.#freeValueOf(record, 1);
     this.releaseBlock(record);
   }
 
@@ -83,7 +89,10 @@ export class LazyFree implements KeptReceiver {
 
   releasePart(part: DroppedPart): void {
     if (part.index !== null) part.heap.use = 'dead';
+    const keys = part.counts.reduce((sum, count) => sum + count, 0);
     this.#parts.push(part);
+    this.#partKeys.push(keys);
+    this.counts.pending += keys;
   }
 
   /** Updates the queued parts after all entries of one heap were moved to another. */
@@ -92,12 +101,13 @@ export class LazyFree implements KeptReceiver {
   }
 
   /** Frees a collection that no record refers to. */
-  releaseCollection(type: CollectionType, root: number): void {
+  releaseCollection(type: CollectionType, root: number, objects = 1): void {
     if (this.#large.defersFree(root)) return;
     const rest = this.#values.freeSlice(type, root, FREED_AT_ONCE);
     if (rest === 0) return;
     const bytes = this.#measured.memoryBytes(type, rest);
-    this.#collections.push({ type, root: rest, bytes });
+    this.#collections.push({ type, root: rest, bytes, objects });
+    this.counts.pending += objects;
     this.#collectionBytes += bytes;
   }
 
@@ -106,6 +116,8 @@ export class LazyFree implements KeptReceiver {
     this.#collections.length = 0;
     this.#collectionBytes = 0;
     this.#parts.length = 0;
+    this.#partKeys.length = 0;
+    this.#countFreed(this.counts.pending);
     this.#startPart();
   }
 
@@ -125,10 +137,16 @@ export class LazyFree implements KeptReceiver {
         return true;
       }
       collections.pop();
+      this.#countFreed(last.objects);
       left -= FREED_AT_ONCE;
     }
     while (left > 0 && this.#mayFreeParts) left = this.#freePart(left);
     return collections.length > 0 || this.#mayFreeParts;
+  }
+
+  #countFreed(objects: number): void {
+    this.counts.pending -= objects;
+    this.counts.freed += objects;
   }
 
   get #mayFreeParts(): boolean {
@@ -158,6 +176,7 @@ export class LazyFree implements KeptReceiver {
     part.deadBytes = Math.max(0, part.deadBytes - before + after);
     if (done) {
       this.#parts.shift();
+      this.#countFreed(this.#partKeys.shift() ?? 0);
       this.#startPart();
     }
     return left;
@@ -188,7 +207,7 @@ export class LazyFree implements KeptReceiver {
   }
 
   /** Frees the value of a record, but not the record, and takes it out of the heap. */
-  #freeValueOf(record: number): void {
+  #freeValueOf(record: number, objects: number): void {
     const chunk = record >>> CHUNK_SHIFT;
     const words = this.#arena.words[chunk];
     const at = (record & UNIT_MASK) << 1;
@@ -197,6 +216,6 @@ export class LazyFree implements KeptReceiver {
     const type = typeOfRecord(this.#arena, record, words[at]);
     if (type === TYPE_STRING) return;
     const valueAt = (at << 2) + HEADER_BYTES + words[at + 2];
-    this.releaseCollection(type, this.#arena.views[chunk].getInt32(valueAt, true));
+    this.releaseCollection(type, this.#arena.views[chunk].getInt32(valueAt, true), objects);
   }
 }

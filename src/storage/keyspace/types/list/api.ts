@@ -19,7 +19,7 @@ import { beforeChange, beforeInsert, beforeRemove } from './scan.ts';
 
 /** A change that removes more elements than this makes its batch not undoable. */
 const MAX_KEPT_ELEMENTS = 256;
-const NOTHING_WANTED = -1;
+const NOTHING_WANTED = -(2 ** 30);
 
 export class Lists {
   /** The current element. */
@@ -60,7 +60,11 @@ export class Lists {
     return this.#list.previous();
   }
 
-  /** Adds an element at the head or tail of the key, which must be a list or absent. Returns the new size. */
+  /**
+   * Adds an element at the head or tail of the key, which must be a list or absent. Returns the new size.
+   * @param overheadBytes the listpack overhead of the elements that the same command has already added. Redis chooses
+   *   the encoding once per command, from the lengths of the elements alone.
+   */
   push(
     key: Uint8Array,
     keyStart: number,
@@ -69,6 +73,7 @@ export class Lists {
     element: Uint8Array,
     elementStart: number,
     elementEnd: number,
+    overheadBytes = 0,
   ): number {
     const store = this.#store;
     const list = this.#list;
@@ -83,7 +88,7 @@ export class Lists {
     if (
       this.#changed(
         listpackEntryBytes(element, elementStart, elementEnd),
-        elementEnd - elementStart,
+        elementEnd - elementStart - overheadBytes,
       )
     ) {
       store.recorder.begin(EFFECT.listPush, key, keyStart, keyEnd);
@@ -181,7 +186,7 @@ export class Lists {
     if (store.large.any) beforeChange(store.large, root, index, index + 1);
     list.replace(root, index, element, elementStart, elementEnd);
     const bytes = listpackEntryBytes(element, elementStart, elementEnd) - oldBytes;
-    if (this.#changed(bytes, elementEnd - elementStart)) {
+    if (this.#changed(bytes, elementEnd - elementStart, true)) {
       store.recorder.begin(EFFECT.listReplace, key, keyStart, keyEnd);
       store.recorder.integer(index);
       store.recorder.bytes(element, elementStart, elementEnd);
@@ -264,8 +269,9 @@ export class Lists {
    * Completes a change and updates the encoding. `listpackBytes` is the change in size of the equivalent Redis
    * listpack, and `wantedBytes` is the space that Redis would have reserved beforehand. Returns true if the caller must
    * record the effect.
+   * @param replaces Redis treats a replacement as an addition that a removal follows.
    */
-  #changed(listpackBytes: number, wantedBytes: number): boolean {
+  #changed(listpackBytes: number, wantedBytes: number, replaces = false): boolean {
     const store = this.#store;
     const list = this.#list;
     const changed = list.root;
@@ -274,9 +280,14 @@ export class Lists {
     const { limits, encoding } = store;
     let after = encoding;
     if (wantedBytes !== NOTHING_WANTED) {
-      after = listEncodingAfterGrowing(after, limits, before + wantedBytes, list.size);
+      after = listEncodingAfterGrowing(
+        after,
+        limits,
+        before + wantedBytes,
+        list.size + (replaces ? 1 : 0),
+      );
     }
-    if (listpackBytes < 0) {
+    if (listpackBytes < 0 || replaces) {
       after = listEncodingAfterShrinking(after, limits, before + listpackBytes, list.size);
     }
     if (after !== encoding) store.setEncoding(after);

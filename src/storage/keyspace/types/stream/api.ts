@@ -100,6 +100,11 @@ export class Streams {
     return this.#entries.fieldCount;
   }
 
+  /** Number of entries in the node of the current entry. */
+  get entriesInNode(): number {
+    return this.#entries.countInNode;
+  }
+
   /** Moves to the entry with this ID. Returns false if there is none. */
   find(id: StreamId): boolean {
     return this.#entries.find(id);

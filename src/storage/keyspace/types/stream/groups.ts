@@ -15,6 +15,7 @@
  * creation. For a consumer loaded from a snapshot, it is when the seen time is first requested.
  */
 import { ByteRange } from '#base/byte-range.ts';
+import { isReleasedOwner, RELEASED_OWNER_BYTES as RELEASED } from '#base/pending-entry.ts';
 import type { ConsumerGroups } from '#storage/data/stream/consumer-groups.ts';
 import { LOWEST, StreamId } from '#storage/data/stream/id.ts';
 import { ANY_CONSUMER, type PendingEntries } from '#storage/data/stream/pending-entries.ts';
@@ -92,22 +93,28 @@ export class StreamGroups {
     return this.#groups.pendingCount;
   }
 
+  /** Reading this deselects the current consumer. */
   get consumerCount(): number {
-    return this.#groups.consumerCount;
+    const groups = this.#groups;
+    return groups.consumerCount - (groups.findConsumer(RELEASED, 0, RELEASED.length) ? 1 : 0);
   }
 
-  // Consumers of the current group, in the order of their names.
+  // Consumers of the current group, in the order of their names. Iteration skips the owner of released entries.
 
   findConsumer(bytes: Uint8Array, start: number, end: number): boolean {
     return this.#groups.findConsumer(bytes, start, end);
   }
 
   firstConsumer(): boolean {
-    return this.#groups.goToConsumer(0);
+    return this.#groups.goToConsumer(0) && this.#skipReleasedOwner();
   }
 
   nextConsumer(): boolean {
-    return this.#groups.nextConsumer();
+    return this.#groups.nextConsumer() && this.#skipReleasedOwner();
+  }
+
+  #skipReleasedOwner(): boolean {
+    return !isReleasedOwner(this.consumerName) || this.#groups.nextConsumer();
   }
 
   get consumerPendingCount(): number {
@@ -165,6 +172,11 @@ export class StreamGroups {
   get ownerName(): ByteRange {
     this.#groups.readOwnerName(this.#owner);
     return this.#owner;
+  }
+
+  /** True if XNACK released the current pending entry, so that any consumer may claim it at once. */
+  get isReleased(): boolean {
+    return isReleasedOwner(this.ownerName);
   }
 
   get deliveredAtMs(): number {
@@ -386,6 +398,18 @@ export class StreamGroups {
     recorder.view(given.view, 0, ID_BYTES);
     recorder.float64(deliveredAtMs);
     recorder.integer(deliveryCount);
+  }
+
+  /** Makes the entry `id` pending without a consumer (XNACK). This changes the current consumer. */
+  release(
+    key: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    id: StreamId,
+    deliveryCount: number,
+  ): void {
+    this.createConsumer(key, keyStart, keyEnd, RELEASED, 0, RELEASED.length, this.#store.nowMs);
+    this.assignPending(key, keyStart, keyEnd, id, 0, deliveryCount);
   }
 
   /** Removes the entry from the group's pending entries. Returns false if it was not pending. */
