@@ -20,6 +20,7 @@ const STATUS: MemberStatus = {
   shard: '0001',
   kind: 'data',
   version: '0.1.0',
+  newestEngineVersion: '8.0',
   formed: true,
   record: null,
   damage: null,
