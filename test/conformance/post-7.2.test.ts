@@ -411,8 +411,8 @@ test.skipIf(!hasServer('valkey-9.1'))(
       'COUNT 1;COUNT 1000;TYPE set;MATCH *1;MATCH {3}*;MATCH {3}10;MATCH ?3}*;SLOT 9842',
     )) {
       const theirs = await scan((line) => redis.call(...line), options);
-      expect(theirs.length, options.join(' ')).toBeGreaterThan(0);
-      expect(await scan(send, options), options.join(' ')).toEqual(theirs);
+      expect(theirs.length).toBeGreaterThan(0);
+      expect([options, await scan(send, options)]).toEqual([options, theirs]);
     }
   },
 );

@@ -253,6 +253,7 @@ export const MODULES: Record<string, Module> = {
       '#clients/redis',
       '#engine/commands/table.ts',
       '#kube/object.ts',
+      '#storage/data/stream/delivery.ts',
       '#management',
       '#service/retry',
       'node:',

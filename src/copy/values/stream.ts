@@ -1,5 +1,5 @@
 /** Streams, with their groups, consumers and pending entries. */
-import { RELEASED_OWNER } from '#base/pending-entry.ts';
+import { RELEASED_OWNER } from '#storage/data/stream/delivery.ts';
 import { contrast, quote } from '#base/printable.ts';
 import type { KeyAccess } from '#copy/client/client.ts';
 import { recordOf, type Value } from '#clients/redis/connection.ts';

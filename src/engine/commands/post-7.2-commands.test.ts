@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
-import { RELEASED_OWNER } from '#base/pending-entry.ts';
+import { RELEASED_OWNER } from '#storage/data/stream/delivery.ts';
 import { REDIS_CATALOG } from '#protocol/acl/redis-commands.ts';
 import { OPEN_USER, type TestClient, TestHost } from '#node/session/testing/host.ts';
 import { CommandIndex } from './command-index.ts';

@@ -4,11 +4,15 @@
  * groups.
  *
  * The IDs that the idempotent producers of Redis 8 have used are skipped, because only `XADD IDMP` reads them. A
- * pending entry that `XNACK` released has no consumer, so it is assigned to a reserved one (base/pending-entry.ts).
+ * pending entry that `XNACK` released has no consumer, so it is assigned to a reserved one.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
-import { isReleasedOwner, MAX_DELIVERY_COUNT, RELEASED_OWNER_BYTES } from '#base/pending-entry.ts';
+import {
+  isReleasedOwner,
+  MAX_DELIVERY_COUNT,
+  RELEASED_OWNER_BYTES,
+} from '#storage/data/stream/delivery.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { PartMaker } from '#storage/data/stream/parts.ts';
 import { ensure, TooLargeError } from './damage.ts';

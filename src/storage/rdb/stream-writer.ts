@@ -4,7 +4,7 @@ import { ByteWriter, equalBytes, latin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import { LebReader } from '#base/leb.ts';
-import { reportedDeliveryCount } from '#base/pending-entry.ts';
+import { reportedDeliveryCount } from '#storage/data/stream/delivery.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { PART } from '#storage/data/stream/parts.ts';
 import { ListpackWriter } from './encodings/listpack-writer.ts';

@@ -2,7 +2,7 @@
  * Counts the elements of quicklists and streams, whose RDB encodings do not start with a count. A caller that converts
  * the value may need the count in advance. Normally only the header of each list node is decompressed.
  */
-import { isReleasedOwner } from '#base/pending-entry.ts';
+import { isReleasedOwner } from '#storage/data/stream/delivery.ts';
 import { ensure } from './damage.ts';
 import { Listpack } from './encodings/listpack.ts';
 import { Ziplist } from './encodings/ziplist.ts';

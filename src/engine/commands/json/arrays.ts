@@ -154,7 +154,7 @@ export const jsonArrindex = jsonCommand({
     const start = call.integer(4);
     const stop = call.integer(5);
     const isStrict = call.followsRedis8;
-    if (isStrict) call.findExisting();
+    if (call.isAtLeast8) call.findExisting();
     readMatches(call, 'array', (array) => {
       const size = array.document.size(array);
       const to = stop === 0 ? size : clamp(absolute(stop, size), size);

@@ -57,10 +57,13 @@ export class JsonCall {
     this.maxBytes = Math.min(MAX_DOCUMENT_BYTES, bulkBytes, Math.floor(replyBytes / 3));
   }
 
+  get isAtLeast8(): boolean {
+    return isAtLeast(this.context.node.engine.version, '8.0');
+  }
+
   /** True if reads follow RedisJSON also where earlier engine versions have one reply for both dialects. */
   get followsRedis8(): boolean {
-    const { context } = this;
-    return replyDialect(context) === 'redis' && isAtLeast(context.node.engine.version, '8.0');
+    return this.isAtLeast8 && replyDialect(this.context) === 'redis';
   }
 
   /** Returns the path in this argument, or `.` if the command has fewer arguments. */

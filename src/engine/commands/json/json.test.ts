@@ -211,7 +211,6 @@ test.each([
   ['ARRLEN none $.a', 'NONEXISTENT', '$-1'],
   ['OBJLEN none $.o', 'NONEXISTENT', '$-1'],
   ['OBJKEYS none $.o', 'NONEXISTENT', '$-1'],
-  ['ARRINDEX none .a 1', 'NONEXISTENT', '$-1'],
   ['STRLEN none .s', '$-1', '$-1'],
   ['RESP none $', '$-1', '$-1'],
   ['OBJLEN k .x', '$-1', 'NONEXISTENT'],
@@ -234,6 +233,17 @@ test.each([
     expect(send('7.3', 'redis')).toContain(other);
   },
 );
+
+test('JSON.ARRINDEX needs its key from engine version 8.0 on, in both dialects', () => {
+  const host = new TestHost();
+  const client = host.connect();
+  expect(client.send('JSON.ARRINDEX', 'none', '.', '1')).toBe('$-1\r\n');
+  host.engine = engineOf('redis', '8.0');
+  for (const dialect of ['redis', 'valkey']) {
+    host.node.settings.set('module-reply-dialect', dialect);
+    expect(client.send('JSON.ARRINDEX', 'none', '.', '1')).toMatch(/^-NONEXISTENT/);
+  }
+});
 
 test('a script can write the deepest document and receive it as nested arrays', () => {
   const client = new TestHost().connect();

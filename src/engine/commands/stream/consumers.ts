@@ -2,7 +2,7 @@
  * Helpers for consumer group commands: find or create a consumer, and limit how many pending entries one command
  * changes.
  */
-import { MAX_DELIVERY_COUNT } from '#base/pending-entry.ts';
+import { MAX_DELIVERY_COUNT } from '#storage/data/stream/delivery.ts';
 import { raise } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 

@@ -1,5 +1,5 @@
 /** Implements XCLAIM, which transfers pending stream entries to another consumer of the group. */
-import { MAX_DELIVERY_COUNT } from '#base/pending-entry.ts';
+import { MAX_DELIVERY_COUNT } from '#storage/data/stream/delivery.ts';
 import { KEY, oneKey, optionalToken, streamCommand } from '#engine/commands/define.ts';
 import { mayGrow } from '#engine/commands/memory-limits.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';

@@ -1,5 +1,5 @@
 /** Implements XINFO, which reports the state of a stream, its consumer groups and their consumers. */
-import { reportedDeliveryCount } from '#base/pending-entry.ts';
+import { reportedDeliveryCount } from '#storage/data/stream/delivery.ts';
 import { KEY, oneKey, pureToken, streamCommand } from '#engine/commands/define.ts';
 import { helpOf } from '#engine/commands/help.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';

@@ -1,5 +1,5 @@
-/** Implements XNACK, which releases pending entries from their consumers so that any consumer can claim them at once. */
-import { MAX_DELIVERY_COUNT, RELEASED_OWNER } from '#base/pending-entry.ts';
+/** Implements XNACK, which releases pending entries so that any consumer can claim them at once. */
+import { MAX_DELIVERY_COUNT, RELEASED_OWNER } from '#storage/data/stream/delivery.ts';
 import { KEY, oneKey, optionalToken, pureToken, streamCommand } from '#engine/commands/define.ts';
 import { mayGrow, mayWrite } from '#engine/commands/memory-limits.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';

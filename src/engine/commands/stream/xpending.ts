@@ -1,5 +1,5 @@
 /** Implements XPENDING, which reports the entries that were delivered to a consumer group but not acknowledged. */
-import { reportedDeliveryCount } from '#base/pending-entry.ts';
+import { reportedDeliveryCount } from '#storage/data/stream/delivery.ts';
 import { KEY, oneKey, streamCommand } from '#engine/commands/define.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { LOWEST, StreamId } from '#storage/data/stream/id.ts';

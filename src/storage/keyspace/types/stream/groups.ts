@@ -15,7 +15,10 @@
  * creation. For a consumer loaded from a snapshot, it is when the seen time is first requested.
  */
 import { ByteRange } from '#base/byte-range.ts';
-import { isReleasedOwner, RELEASED_OWNER_BYTES as RELEASED } from '#base/pending-entry.ts';
+import {
+  isReleasedOwner,
+  RELEASED_OWNER_BYTES as RELEASED,
+} from '#storage/data/stream/delivery.ts';
 import type { ConsumerGroups } from '#storage/data/stream/consumer-groups.ts';
 import { LOWEST, StreamId } from '#storage/data/stream/id.ts';
 import { ANY_CONSUMER, type PendingEntries } from '#storage/data/stream/pending-entries.ts';

@@ -1,6 +1,6 @@
 /** Conventions for the pending entries of a stream's consumer group, which members and `holdfast copy` share. */
-import type { ByteRange } from './byte-range.ts';
-import { equalBytes, fromLatin1 } from './bytes.ts';
+import type { ByteRange } from '#base/byte-range.ts';
+import { equalBytes, fromLatin1 } from '#base/bytes.ts';
 
 /**
  * The owner of the entries that XNACK released. Every format requires an owner, so this is an ordinary consumer in
