@@ -25,7 +25,7 @@ export interface Checkpoint {
 const WHOLE_VALUE_WRITES = ['restore', 'unlink', 'function', 'ft.create'];
 /** It also sends these, but so do applications. */
 const PIECE_WRITES =
-  'append rpush sadd zadd hset hpexpireat pexpireat json.set xadd xdel xtrim xsetid xgroup xclaim rename'.split(
+  'append rpush sadd zadd hset hpexpireat pexpireat json.set bf.loadchunk xadd xdel xtrim xsetid xgroup xclaim rename'.split(
     ' ',
   );
 

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
-import { JSON_TYPE_NAME, VALUE_TYPES } from '#storage/keyspace/record.ts';
+import { BLOOM_TYPE_NAME, JSON_TYPE_NAME, VALUE_TYPES } from '#storage/keyspace/record.ts';
 import { drawSamples } from '#storage/rdb/testing/forms.ts';
 import { normalize } from './compare.ts';
 import { isKnownDifference } from './differences.ts';
@@ -88,8 +88,10 @@ for (const oracle of ORACLES) {
         await expectSame(oracle, redis, other, key);
       }
     }
-    // The real servers have no JSON module.
-    const types = Object.keys(VALUE_TYPES).filter((type) => type !== JSON_TYPE_NAME);
+    // The real servers have no JSON or Bloom module.
+    const types = Object.keys(VALUE_TYPES).filter(
+      (type) => type !== JSON_TYPE_NAME && type !== BLOOM_TYPE_NAME,
+    );
     expect(seen).toEqual(new Set(types.map((type) => `+${type}\r\n`)));
     redis.close();
   });

@@ -90,7 +90,7 @@ async function observe<T>(port: number, scenario: Scenario<T>): Promise<T> {
 export const EVERY_COMMAND: readonly string[][] = new CommandIndex(COMMANDS).commands
   .flatMap((entry) => [entry, ...entry.subcommands])
   .filter(({ run, name }) => run !== undefined && name !== 'pfselftest')
-  .filter(({ spec }) => spec.group !== 'json' && spec.group !== 'search')
+  .filter(({ spec }) => !['json', 'search', 'bloom'].includes(spec.group))
   .map(({ fullName, spec }) => {
     const name = fullName.split('|');
     const missing = Math.max(0, Math.abs(spec.arity) - name.length);

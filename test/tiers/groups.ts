@@ -38,7 +38,7 @@ const LOAD_TOLERANT = [
   ...testsIn('test/aws', 'test/console', 'test/metrics', 'test/released'),
   'test/conformance/{copy,copy-*,follow-*,propagation}.test.ts',
   'test/crash/{damage,follow-*,full-disk,point-in-time,recovery,standby}.test.ts',
-  'test/wire/{archiver,change-feed,replicator}.test.ts',
+  'test/wire/{archiver,bloom,change-feed,replicator}.test.ts',
   'test/wire/{backup,bad-input,bullmq,dramatiq,external,initial-snapshot,queue}.test.ts',
   'test/wire/{search,sentinel,sessions,standalone-programs,streams,test-commands}.test.ts',
 ];

@@ -16,6 +16,7 @@ const GROUPS: Readonly<Record<CommandGroup, string>> = {
   bitmap: 'Bitmaps',
   hyperloglog: 'HyperLogLog',
   geo: 'Geospatial indexes',
+  bloom: 'Bloom filters',
   json: 'JSON',
   search: 'Search',
   pubsub: 'Pub/Sub',

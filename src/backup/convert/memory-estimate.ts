@@ -11,7 +11,7 @@ import { SINGLE_HEADER_BYTES } from '#storage/data/json/page-map.ts';
 import { ID_BYTES, PART } from '#storage/data/stream/parts.ts';
 import { estimateTableBytes } from '#storage/data/table-segments.ts';
 import { TABLE_COUNT, tableOf } from '#storage/keyspace/databases.ts';
-import { HEADER_BYTES, ROOT_BYTES, TYPE_JSON } from '#storage/keyspace/record.ts';
+import { EXTENDED_TAG, HEADER_BYTES, ROOT_BYTES, TYPE_JSON } from '#storage/keyspace/record.ts';
 import type { RecordHead, RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
 
 const EXPIRY_BYTES = 12;
@@ -65,10 +65,9 @@ export class MemoryEstimate {
         return next.addString(head, key, value);
       },
       begin: (head, key, size) => {
-        const isDocument = head.type === TYPE_JSON;
         // The record of an extended type ends with its type number.
-        this.#addKey(head, key, ROOT_BYTES + Number(isDocument));
-        this.#isSinglePage = isDocument && size === 1;
+        this.#addKey(head, key, ROOT_BYTES + Number(head.type > EXTENDED_TAG));
+        this.#isSinglePage = head.type === TYPE_JSON && size === 1;
         this.#packedBytes = this.#entryBytes = this.#entries = this.#longest = this.#nameBytes = 0;
         return next.begin(head, key, size);
       },

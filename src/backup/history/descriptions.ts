@@ -37,6 +37,8 @@ export const DESCRIPTIONS: Readonly<Record<EffectOp, string | null>> = {
   [EFFECT.streamGive]: 'stream entries claimed',
   [EFFECT.streamAcknowledge]: 'stream entries acknowledged',
   [EFFECT.jsonPatch]: 'JSON document changed',
+  [EFFECT.bloomPage]: 'Bloom filter created, extended or loaded',
+  [EFFECT.bloomAdd]: 'Bloom filter items added',
   [EFFECT.series]: null,
   [EFFECT.flushAll]: null,
   [EFFECT.dropSlot]: null,

@@ -50,9 +50,9 @@ test('a rule may name any Redis command, and an unknown command is reported with
     accessString: 'on ~* resetchannels +@all -config -eval',
     ready: { status: 'True' },
   });
-  const { setting, accepted } = evaluateUser(user('on ~* +@all -bf.add'), [OK]);
+  const { setting, accepted } = evaluateUser(user('on ~* +@all -cf.add'), [OK]);
   expect(setting).toBeNull();
-  expect(accepted.message).toContain("modifier '-bf.add': Unknown command");
+  expect(accepted.message).toContain("modifier '-cf.add': Unknown command");
 });
 
 test('a warning about a password is reported, and the user is still ready', () => {

@@ -5,6 +5,7 @@ import type { Difference } from '#copy/difference.ts';
 import { ifSupported, orNull, ReplyError } from '#clients/redis/errors.ts';
 import { NoDatabaseError } from '#copy/errors.ts';
 import type { Confirm } from '#copy/guard.ts';
+import { BLOOM_FILTER, fullBytesOf } from './bloom.ts';
 import { describeHiddenExpiry, hidesFieldExpiry } from './hidden-expiry.ts';
 import { JSON_DOCUMENT } from './json.ts';
 import { LIST, SORTED_SET, STRING } from './ordered.ts';
@@ -20,6 +21,7 @@ export const TYPES: ReadonlyMap<string, ValueType> = new Map([
   ['hash', HASH],
   ['stream', STREAM],
   ['ReJSON-RL', JSON_DOCUMENT],
+  ['MBbloom--', BLOOM_FILTER],
 ]);
 
 /** Larger values are copied in pieces, because DUMP blocks the source and its reply must fit in memory. */
@@ -130,7 +132,8 @@ export async function copyKey(transfer: Transfer, protection: Protection): Promi
     return;
   }
   const valueType = TYPES.get(type);
-  const isSmall = sizeBytes <= MAX_DUMP_BYTES;
+  const dumpBytes = valueType === BLOOM_FILTER ? await fullBytesOf(source) : sizeBytes;
+  const isSmall = dumpBytes <= MAX_DUMP_BYTES;
   if ((isSmall || valueType === undefined) && (await restore(transfer, atMs, protection))) return;
   if (valueType === undefined) {
     throw new ReplyError(`the target cannot restore the type ${type}`, 'RESTORE', 'ERR');
@@ -147,7 +150,7 @@ async function rebuild(
   expiresAtMs: number,
   { name, confirm, stage }: Protection,
 ): Promise<void> {
-  const isStaged = !(await isAbsent(transfer.target));
+  const isStaged = valueType.isAlwaysStaged ?? !(await isAbsent(transfer.target));
   const target = isStaged ? stage() : transfer.target;
   if (isStaged) await target('UNLINK');
   try {

@@ -20,6 +20,8 @@ export interface ValueType {
   readSmall(name: string): Command;
   /** Returns true if two replies to that command are complete and have the same content. */
   isSameSmall(source: Value, target: Value): boolean;
+  /** True if a partial value would give wrong answers, so that it must never have the key's name. */
+  readonly isAlwaysStaged?: true;
   /** Describes the first part that differs, or returns null. The key has this type on both sides. */
   difference(transfer: Transfer): Promise<string | null>;
   /** The key does not exist in the target. */

@@ -63,6 +63,14 @@ const LATER: ReadonlyMap<string, string> = new Map(
   ]),
 );
 
+/** The other types of Redis' Bloom module, by the prefix of their commands. */
+const MODULE_TYPES: ReadonlyMap<string, string> = new Map([
+  ['cf', 'Holdfast has no cuckoo filters. Use a Bloom filter, or a set if you delete items.'],
+  ['cms', 'Holdfast has no count-min sketches. Count with HINCRBY.'],
+  ['topk', 'Holdfast has no top-k sketches. Count with ZINCRBY.'],
+  ['tdigest', 'Holdfast has no t-digests. Store the samples in a sorted set.'],
+]);
+
 /** No name in the table is longer. */
 const MAX_NAME_BYTES = 32;
 
@@ -79,7 +87,8 @@ export function withAlternative(error: string, args: Arguments, hasContainer = f
   const adviceFor = (name: string): string | undefined => ALTERNATIVES.get(name) ?? LATER.get(name);
   const advice =
     (hasContainer ? ALTERNATIVES.get(word(0)) : adviceFor(word(0))) ??
-    adviceFor(`${word(0)}|${word(1)}`);
+    adviceFor(`${word(0)}|${word(1)}`) ??
+    MODULE_TYPES.get(word(0).split('.')[0]);
   if (advice === undefined) return error;
   // The error for an unknown command ends with its arguments, so the advice must not look like one of them.
   return error.endsWith('.') ? `${error} ${advice}` : `${error.trimEnd()} (Hint: ${advice})`;

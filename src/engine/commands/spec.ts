@@ -59,7 +59,8 @@ export type AclCategory =
   | 'transaction'
   | 'scripting'
   | 'json'
-  | 'search';
+  | 'search'
+  | 'bloom';
 
 export type CommandGroup =
   | 'generic'
@@ -72,6 +73,7 @@ export type CommandGroup =
   | 'bitmap'
   | 'hyperloglog'
   | 'geo'
+  | 'bloom'
   | 'json'
   | 'search'
   | 'pubsub'
@@ -210,7 +212,7 @@ export interface CommandSpec {
    * The format level of the data that the command can create. The command is rejected until every member of the shard
    * can read that level.
    */
-  readonly formatLevel?: 2 | 3 | 6 | undefined;
+  readonly formatLevel?: 2 | 3 | 6 | 7 | undefined;
   readonly arguments?: readonly ArgumentDoc[] | undefined;
   readonly tips?: readonly string[] | undefined;
   /** The text of a HELP subcommand. */

@@ -71,6 +71,7 @@ import { pfcount } from './hyperloglog/pfcount.ts';
 import { pfdebug } from './hyperloglog/pfdebug.ts';
 import { pfmerge } from './hyperloglog/pfmerge.ts';
 import { pfselftest } from './hyperloglog/pfselftest.ts';
+import { BLOOM_COMMANDS } from './bloom/table.ts';
 import { JSON_COMMANDS } from './json/table.ts';
 import { blmove } from './list/blmove.ts';
 import { blmpop } from './list/blmpop.ts';
@@ -456,6 +457,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   pfdebug,
   pfselftest,
   ...JSON_COMMANDS,
+  ...BLOOM_COMMANDS,
 ];
 
 /**

@@ -44,6 +44,7 @@ export const VALUE_READERS: Readonly<Record<KeyType, ValueReader>> = {
   },
   stream: { lengthCommand: 'XLEN', read: readStream },
   'ReJSON-RL': { lengthCommand: null, read: readJson },
+  'MBbloom--': { lengthCommand: 'BF.CARD', read: readBloomFilter },
 };
 
 async function readString({ client, key, cursor }: PageRequest): Promise<ValuePage> {
@@ -68,6 +69,16 @@ async function readJson({ client, key, path }: PageRequest): Promise<ValuePage> 
   const { reply } = await client.send({ key }, ['JSON.GET', key, path || '.'], { limits });
   const value = { text: indentJson(bytesOf(successful(reply))), omittedBytes: omittedOf(reply) };
   return { content: { kind: 'json', value }, next: null };
+}
+
+/** A filter cannot list its items. */
+async function readBloomFilter({ client, key }: PageRequest): Promise<ValuePage> {
+  const { reply } = await client.send({ key }, ['BF.INFO', key]);
+  const rows = rowsOf(successful(reply), 2).map((row) => row.map(excerptOf));
+  return {
+    content: { kind: 'table', columns: ['Property', 'Value'], rows, omitted: 0 },
+    next: null,
+  };
 }
 
 /** The first column is the position of the element. */

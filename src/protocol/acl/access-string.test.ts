@@ -127,7 +127,7 @@ test('rules accept a Redis command that this server does not implement', () => {
   );
 });
 
-test.each(['+bf.add', '-sentinel', '+config|nosuch', '+@nosuch', '+get|a|b'])(
+test.each(['+cf.add', '-sentinel', '+config|nosuch', '+@nosuch', '+get|a|b'])(
   'the operator rejects %j with the same error as a node',
   (rule) => {
     expect(parseAccessString(rule, REDIS_CATALOG)).toEqual(parseAccessString(rule, catalogOf([])));

@@ -1,5 +1,5 @@
-/** The categories that Redis and Valkey have only with their JSON and search modules. */
-export const MODULE_CATEGORIES = ['json', 'search'] as const;
+/** The categories that Redis and Valkey have only with their JSON, search and Bloom modules. */
+export const MODULE_CATEGORIES = ['json', 'search', 'bloom'] as const;
 
 /** Redis' ACL categories, in the order of ACL CAT (redis.io/docs/management/security/acl). */
 export const ACL_CATEGORIES = [

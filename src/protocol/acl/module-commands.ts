@@ -1,5 +1,15 @@
 /** Lists the commands that Redis and Valkey provide as modules, in the notation of redis-commands.ts. */
 export const MODULE_TABLE = `
+bf.add 3 write,slow,bloom rw:1
+bf.card 2 read,fast,bloom r:1
+bf.exists 3 read,slow,bloom r:1
+bf.info -2 read,fast,bloom r:1
+bf.insert -4 write,slow,bloom rw:1
+bf.loadchunk 4 write,slow,bloom rw:1
+bf.madd -3 write,slow,bloom rw:1
+bf.mexists -3 read,slow,bloom r:1
+bf.reserve -4 write,fast,bloom rw:1
+bf.scandump 3 read,slow,bloom r:1
 ft._aliaslist 1 read,slow,search
 ft._dictlist 1 read,slow,search
 ft._list 1 read,slow,search

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Info } from '#clients/redis/info.ts';
-import { evaluate } from './findings.ts';
+import { evaluate, type InspectedShard } from './findings.ts';
 
 const INFO = 'redis_version:8.8.0\r\nrole:master\r\nrepl_backlog_size:99999999\r\n';
 
@@ -27,5 +27,30 @@ test.each([
     cluster: { shards: [{ slots }] },
   };
   const findings = evaluate([shard], target, 1e9);
+  expect(findings.map(({ severity, code }) => `${severity} ${code}`)).toEqual(expected);
+});
+
+const SLOTS = [[0, 16_383]] as const;
+
+test.each([
+  ['', 'bf.add', '0.01', []],
+  ['', 'bf.add', '0.001', ['error UnsupportedSettings']],
+  ['', 'get', '0.001', ['warning UnsupportedSettings']],
+  ['', 'cf.add', '0.01', ['error ModulesInUse']],
+  ['valkey_version:9.0.0\r\n', 'bf.add', '0.01', ['error ModulesInUse']],
+])('a source with %j that ran %s with bf-error-rate %s has %j', (more, name, rate, expected) => {
+  const shard: InspectedShard = {
+    name: 'a',
+    address: 'source:6379',
+    slots: SLOTS,
+    info: new Info(INFO + more),
+    commands: [{ name, flags: ['write', 'module'] }],
+    isMovingSlots: false,
+    bloomSettings: [['bf-error-rate', rate]],
+    replicationRefusal: '',
+  };
+  const cluster = { shards: [{ slots: SLOTS }] };
+  const target = { clusterMode: false, engineVersion: '8.0', maxmemoryBytes: 2 ** 30, cluster };
+  const findings = evaluate([shard], target, 2 ** 30);
   expect(findings.map(({ severity, code }) => `${severity} ${code}`)).toEqual(expected);
 });

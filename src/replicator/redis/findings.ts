@@ -1,6 +1,7 @@
 /** The rules of the preflight check. Sizes are estimates, so only a large excess is an error. */
 import { countSlots } from '#clients/redis/discovery.ts';
 import type { Info } from '#clients/redis/info.ts';
+import { DEFAULTS as BLOOM } from '#engine/commands/bloom/options.ts';
 import { CommandIndex } from '#engine/commands/command-index.ts';
 import { admittedCommands } from '#engine/commands/table.ts';
 import { DATABASE_COUNT } from '#storage/keyspace/databases.ts';
@@ -13,6 +14,8 @@ export interface InspectedShard extends SourceShard {
   /** The commands that have succeeded since the statistics were reset. */
   readonly commands: readonly { readonly name: string; readonly flags: readonly string[] }[];
   readonly isMovingSlots: boolean;
+  /** The settings `bf-*`. Empty if the server lacks them or forbids CONFIG GET. */
+  readonly bloomSettings: readonly (readonly string[])[];
   /** '' if the login may replicate. */
   readonly replicationRefusal: string;
 }
@@ -30,6 +33,11 @@ const MIN_BACKLOG_BYTES = 64 * MIB;
 const NEWEST_VERSIONS = { redis_version: 8, valkey_version: 9 };
 /** Modules that Holdfast implements, or that are part of the server. */
 const EXPECTED_MODULES = new Set(['ReJSON', 'json', 'lua', 'vectorset', 'search']);
+const BLOOM_DEFAULTS: ReadonlyMap<string, number> = new Map([
+  ['bf-error-rate', BLOOM.errorRate],
+  ['bf-initial-size', BLOOM.capacity],
+  ['bf-expansion-factor', BLOOM.expansion],
+]);
 /** Servers and their tools send these commands; applications do not depend on them. */
 const OPERATIONAL_COMMAND =
   /^(?:restore-asking|migrate|trimslots|ft\.internal_update|(?:cluster\||_ft\.|ft\._|search\.cluster).*)$/;
@@ -57,6 +65,7 @@ export function evaluate(
       ...checkServer(shard),
       ...checkLayout(shard, target),
       ...checkOptions(shard),
+      ...checkBloomFilters(shard),
     ]),
     ...checkCommands(shards, target),
     ...checkSuggestions(shards),
@@ -106,7 +115,8 @@ function* checkServer({ address, info, replicationRefusal }: InspectedShard): Ge
   const modules = info
     .rows('module')
     .map(({ name }) => name)
-    .filter((name) => !EXPECTED_MODULES.has(name));
+    .filter((name) => !EXPECTED_MODULES.has(name))
+    .map((name) => (name === 'bf' ? 'bf (except for the Bloom filters of Redis)' : name));
   if (modules.length > 0) {
     yield warning(
       'ModulesLoaded',
@@ -159,6 +169,26 @@ function* checkOptions({ info, commands }: InspectedShard): Generator<Finding> {
     yield warning(
       'UnsupportedOptions',
       'clients of the source use GEOSEARCHSTORE; its option BYPOLYGON stops the following, because the target lacks it',
+    );
+  }
+}
+
+/** A replicated command gives the same filter only if the source has Redis' module and its defaults. */
+function* checkBloomFilters(shard: InspectedShard): Generator<Finding> {
+  const { address, info, commands, bloomSettings } = shard;
+  const isUsed = commands.some(({ name }) => name.startsWith('bf.'));
+  if (isUsed && info.text('valkey_version') !== '') {
+    yield error(
+      'ModulesInUse',
+      `clients of ${address} use the Bloom filters of Valkey, whose hash function the target lacks; delete the filters, run CONFIG RESETSTAT on the source, and fill them again after the cutover`,
+    );
+  }
+  for (const [name, value] of bloomSettings) {
+    const expected = BLOOM_DEFAULTS.get(name);
+    if (expected === undefined || Number(value) === expected) continue;
+    yield (isUsed ? error : warning)(
+      'UnsupportedSettings',
+      `${address} sets ${name} to ${value}, so new Bloom filters would differ on the target; set it to ${expected}, and create filters with BF.RESERVE`,
     );
   }
 }

@@ -1,5 +1,5 @@
 /** Collects the state of a source for the preflight check, without changing it or starting a snapshot. */
-import type { Connection } from '#clients/redis/connection.ts';
+import { type Connection, pairsOf } from '#clients/redis/connection.ts';
 import { hasCode, orNull, ReplyError } from '#clients/redis/errors.ts';
 import { Info } from '#clients/redis/info.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
@@ -55,10 +55,15 @@ async function inspect(connection: Connection, shard: SourceShard): Promise<Insp
     info.number('cluster_enabled') === 1
       ? await orNull(connection.call(['CLUSTER', 'NODES']))
       : null;
+  const hasBloom = info.rows('module').some(({ name }) => name === 'bf');
+  const settings = hasBloom
+    ? await orNull(connection.call<string[]>(['CONFIG', 'GET', 'bf-*']))
+    : null;
   return {
     ...shard,
     info,
     commands: names.map((name, i) => ({ name, flags: specs?.[i]?.[2] ?? [] })),
+    bloomSettings: pairsOf(settings ?? []),
     isMovingSlots: /\[\d+-[<>]-/.test(nodes ?? ''),
     replicationRefusal: isSupportedVersion(info) ? await probeReplication(connection) : '',
   };

@@ -76,7 +76,7 @@ test.each(['RESTORE-ASKING b 0 x', 'CLUSTER SYNCSLOTS CONF', 'TRIMSLOTS RANGES 1
 
 test.each([
   'EVAL return 1 b',
-  'BF.ADD b 1',
+  'CF.ADD b 1',
   'SET',
   'XGROUP NEW b',
   'FT.DROPINDEX i DD',

@@ -30,8 +30,8 @@ const LETTERS: Readonly<Record<string, number>> = { ...CLASSES, K: BY_KEY, E: BY
 /** The classes that `A` enables: all except `n` (new) and `m` (key miss). */
 const ALL = CLASSES.n - 1;
 
-/** JSON events are generic events in Valkey and module events in Redis, so either class enables them. */
-const MASKS = { ...CLASSES, json: CLASSES.g | CLASSES.d } as const;
+/** The events of modules are generic events in Valkey and module events in Redis, so either class enables them. */
+const MASKS = { ...CLASSES, module: CLASSES.g | CLASSES.d } as const;
 
 /** The class of each event. */
 const CLASS_OF = {
@@ -98,19 +98,22 @@ const CLASS_OF = {
   'xgroup-setid': 't',
   xsetid: 't',
   xtrim: 't',
-  'json.arrappend': 'json',
-  'json.arrinsert': 'json',
-  'json.arrpop': 'json',
-  'json.arrtrim': 'json',
-  'json.clear': 'json',
-  'json.del': 'json',
-  'json.merge': 'json',
-  'json.mset': 'json',
-  'json.numincrby': 'json',
-  'json.nummultby': 'json',
-  'json.set': 'json',
-  'json.strappend': 'json',
-  'json.toggle': 'json',
+  'json.arrappend': 'module',
+  'json.arrinsert': 'module',
+  'json.arrpop': 'module',
+  'json.arrtrim': 'module',
+  'json.clear': 'module',
+  'json.del': 'module',
+  'json.merge': 'module',
+  'json.mset': 'module',
+  'json.numincrby': 'module',
+  'json.nummultby': 'module',
+  'json.set': 'module',
+  'json.strappend': 'module',
+  'json.toggle': 'module',
+  'bloom.add': 'module',
+  'bloom.loadchunk': 'module',
+  'bloom.reserve': 'module',
   new: 'n',
   keymiss: 'm',
 } as const satisfies Readonly<Record<string, keyof typeof MASKS>>;

@@ -28,6 +28,7 @@ export const VALUE_TYPES = {
   zset: 5,
   stream: 6,
   'ReJSON-RL': 8,
+  'MBbloom--': 9,
 } as const;
 
 /** The names that TYPE returns and SCAN's TYPE option accepts. */
@@ -51,6 +52,15 @@ export const JSON_TYPE_NAME = 'ReJSON-RL';
 export const TYPE_JSON = VALUE_TYPES[JSON_TYPE_NAME];
 /** The format level that a member needs to read JSON documents. */
 export const JSON_LEVEL = 6;
+export const BLOOM_TYPE_NAME = 'MBbloom--';
+export const TYPE_BLOOM = VALUE_TYPES[BLOOM_TYPE_NAME];
+export const BLOOM_LEVEL = 7;
+
+/** The format level that a member needs to read an extended type; 0 for the other types. */
+export function levelOfType(type: ValueType): number {
+  if (type === TYPE_BLOOM) return BLOOM_LEVEL;
+  return type === TYPE_JSON ? JSON_LEVEL : 0;
+}
 
 /** The type tag that all extended types share. It is not the number of a type. */
 export const EXTENDED_TAG = 7;

@@ -21,7 +21,7 @@ export class ExpiringHashWriter extends ValueWriter {
   readonly #fields = new ExpiringFields();
 
   constructor(out: ByteWriter, maxBytes: number, engine: 'redis' | 'valkey', nowMs: number) {
-    super(out, maxBytes, RDB_TYPE.hash);
+    super(out, maxBytes, 'hash');
     this.#out = out;
     this.#maxBytes = maxBytes;
     this.#engine = engine;

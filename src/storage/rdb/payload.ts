@@ -9,8 +9,9 @@ import { Crc64 } from './crc64.ts';
 import { UnsupportedValueError } from './damage.ts';
 import { describeUnsupported, isValkey, typeOf } from './dialect.ts';
 import { RdbInput } from './input.ts';
+import { BloomReader } from './modules/bloom-reader.ts';
 import { readDocument, visitPages } from './modules/json-reader.ts';
-import { JSON_MODULE, readModuleType } from './modules/framing.ts';
+import { BLOOM_MODULE, JSON_MODULE, readModuleType } from './modules/framing.ts';
 import { readValue, type ValueVisitor } from './value-reader.ts';
 import { RDB_TYPE } from './value-types.ts';
 
@@ -65,6 +66,11 @@ export function readPayload(
   if (module?.name === JSON_MODULE) {
     to.begin(JSON_MODULE, false);
     visitPages(readDocument(input, module.version, new Budget(), longestStringBytes), to);
+    return;
+  }
+  if (module?.name === BLOOM_MODULE) {
+    to.begin(BLOOM_MODULE, false);
+    new BloomReader(input, module.version, longestStringBytes).visitPages(to);
     return;
   }
   const unsupported =

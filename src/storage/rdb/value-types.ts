@@ -75,6 +75,8 @@ export const WRITTEN_RDB_TYPES = {
   stream: RDB_TYPE.stream2,
   /** The server needs its JSON module. */
   json: RDB_TYPE.module,
+  /** The server needs Redis' Bloom module. */
+  bloom: RDB_TYPE.module,
 } as const;
 
 /** The collection types, as TYPE reports them. */

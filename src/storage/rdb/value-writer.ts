@@ -5,11 +5,12 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import type { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
+import { BloomWriter } from './modules/bloom-writer.ts';
 import { JsonWriter } from './modules/json-writer.ts';
 import { writeLength } from './lengths.ts';
 import { endPayload } from './payload.ts';
 import { type SeenTimes, StreamWriter } from './stream-writer.ts';
-import { RDB_TYPE, STREAM_TYPES } from './value-types.ts';
+import { STREAM_TYPES, WRITTEN_RDB_TYPES } from './value-types.ts';
 
 export class ValueWriter {
   /** True if the output would exceed the size limit. The caller must then discard it. */
@@ -17,12 +18,14 @@ export class ValueWriter {
   readonly #out: ByteWriter;
   readonly #maxBytes: number;
   readonly #stream: StreamWriter | null;
-  readonly #json: JsonWriter | null;
+  readonly #module: JsonWriter | BloomWriter | null = null;
 
-  constructor(out: ByteWriter, maxBytes: number, type: number) {
+  constructor(out: ByteWriter, maxBytes: number, form: keyof typeof WRITTEN_RDB_TYPES) {
+    const type = WRITTEN_RDB_TYPES[form];
     out.uint8(type);
     this.#stream = STREAM_TYPES.has(type) ? new StreamWriter() : null;
-    this.#json = type === RDB_TYPE.module ? new JsonWriter() : null;
+    if (form === 'json') this.#module = new JsonWriter();
+    if (form === 'bloom') this.#module = new BloomWriter(maxBytes);
     this.#out = out;
     this.#maxBytes = maxBytes;
   }
@@ -32,12 +35,12 @@ export class ValueWriter {
   }
 
   addSize(size: number): void {
-    if (this.#stream === null && this.#json === null) writeLength(this.#out, size);
+    if (this.#stream === null && this.#module === null) writeLength(this.#out, size);
   }
 
   addField(field: ByteRange, value: ByteRange): void {
-    if (this.#json !== null) {
-      this.#json.add(field, value.bytes.subarray(value.start, value.end));
+    if (this.#module !== null) {
+      this.#module.add(field, value.bytes.subarray(value.start, value.end));
       return;
     }
     this.#string(field);
@@ -66,9 +69,10 @@ export class ValueWriter {
 
   /** Finishes the payload after its last element. */
   end(seenAtMs?: SeenTimes): void {
-    if (this.#json !== null) {
-      this.#json.finish(this.#out);
-      this.overflowed = this.#out.length > this.#maxBytes;
+    if (this.#module !== null) {
+      this.#module.finish(this.#out);
+      const isOmitted = this.#module instanceof BloomWriter && this.#module.overflowed;
+      this.overflowed = isOmitted || this.#out.length > this.#maxBytes;
     }
     if (this.overflowed) return;
     this.#stream?.finish(this.#out, seenAtMs);

@@ -21,6 +21,7 @@ const KEY_GROUPS = [
   'geo',
   'hyperloglog',
   'json',
+  'bloom',
 ];
 const ODD_KEYS = ['', 'STORE', 'STREAMS', '{}', `${latin1(prefixOf(1))}k`, latin1(prefixOf(0))];
 const ELEMENTS = ['a', 'b', 'c', 'd', '1', '2', '', '\0\xff\r\n', 'x'.repeat(70), 'y'.repeat(5000)];
@@ -62,6 +63,9 @@ const POOLS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^i:(index[12]?|db|destination-db)$/, ['0', '0', '1', '1', '2', '-1']],
   [/^i:protover$/, ['2', '3']],
   [/^i:(seconds|milliseconds|ttl)$/, ['1', '5', '20', '100', '10000', '0']],
+  [/^i:capacity$/, ['1', '2', '10', '5000', '1000000']],
+  [/^i:iterator$/, ['0', '1', '1', '2', '9', '71', '145', '5001']],
+  [/^d:error-rate$/, ['0.01', '0.001', '0.5', '1e-30', '5e-324']],
   [/^d:timeout$/, ['0', '0.001', '0.005', '0.02']],
   [/^d:(longitude|latitude)$/, ['1', '1.01', '1.02', '-85']],
   [/^d:(min|max)$/, [...DOUBLES, '-inf', '+inf', '(1']],

@@ -68,6 +68,13 @@ test('clients change nothing between a demotion and a promotion', () => {
   expect(target.demote().apply(commands())).toMatch(/^NotFollowing/);
 });
 
+test('a replicated addition to a full Bloom filter is refused, and does not lose its item', () => {
+  const target = new Target({ seed: 3 }).demote();
+  expect(target.apply(commands('BF.RESERVE f 0.01 2 NONSCALING', 'BF.ADD f a'))).toBe('OK');
+  expect(target.apply(commands('BF.MADD f b c'))).toMatch(/^UnitRefused.*"f".*filter is full/);
+  expect(target.call('BF.MEXISTS f a b')).toEqual([1, 0]);
+});
+
 test('expired keys and fields are hidden from clients and present for replicated changes', () => {
   const target = new Target({ seed: 2 }).demote();
   expect(target.apply(commands('SET n 1', 'PEXPIREAT n 5', 'HSETEX h PXAT 5 FIELDS 1 f 1'))).toBe(
@@ -137,7 +144,8 @@ test('effects reach the replicas, search indexes and blocked readers', () => {
     RENAME b c;DEL c;HSET h t red f 1 g 2;HEXPIRE h 999 FIELDS 1 f;HINCRBY h f 1;HDEL h g;SADD s a b;SPOP s
     ZADD z 1 a 2 b;ZPOPMIN z;RPUSH l a b c d e;LPOP l;LSET l 0 x;LINSERT l AFTER x y;LREM l 1 c;LTRIM l 0 1
     XADD x 1 a b;XADD x 2 a b;XADD x 3 a b;XGROUP CREATE x g 0;XREADGROUP GROUP g c STREAMS x >;XACK x g 1
-    XCLAIM x g d 0 2;XDEL x 2;XTRIM x MAXLEN 1;XSETID x 9;XGROUP DELCONSUMER x g c;JSON.SET j $ [1];JSON.ARRAPPEND j $ 2`;
+    XCLAIM x g d 0 2;XDEL x 2;XTRIM x MAXLEN 1;XSETID x 9;XGROUP DELCONSUMER x g c;JSON.SET j $ [1];JSON.ARRAPPEND j $ 2
+    BF.RESERVE f 0.01 1;BF.MADD f a b c`;
   expect(target.apply(effectsOf(source, ...lines.split(/;|\n */)))).toBe('OK');
   pass(target.shard, 500);
   expect(JSON.stringify(reader.replies)).toContain('3-0');

@@ -10,6 +10,7 @@ import { Budget } from '#storage/json/limits.ts';
 import {
   ENCODING_TIMED,
   LONGEST_BYTES,
+  TYPE_BLOOM,
   TYPE_JSON,
   TYPE_STREAM,
   VALUE_TYPES,
@@ -18,6 +19,7 @@ import {
 import type { RecordHead, RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
 import { DamagedError, ensure } from '#storage/rdb/damage.ts';
 import type { RdbInput } from '#storage/rdb/input.ts';
+import { BloomReader } from '#storage/rdb/modules/bloom-reader.ts';
 import { readDocument, visitPages } from '#storage/rdb/modules/json-reader.ts';
 import { isUnpacked, skipElement } from '#storage/rdb/loose.ts';
 import { StreamReader } from '#storage/rdb/stream-reader.ts';
@@ -87,6 +89,14 @@ export class RdbCollections {
     const pages = readDocument(this.#input, version, new Budget(DOCUMENT_WORK));
     this.#begin(head, key, TYPE_JSON, 0, pages.length);
     visitPages(pages, this.#visitor);
+    this.#visitor.end();
+  }
+
+  /** Reads a Bloom filter of this encoding version. */
+  bloomFilter(version: number, head: MutableRecordHead, key: ByteRange): void {
+    const reader = new BloomReader(this.#input, version);
+    this.#begin(head, key, TYPE_BLOOM, 0, reader.countPages());
+    reader.visitPages(this.#visitor);
     this.#visitor.end();
   }
 

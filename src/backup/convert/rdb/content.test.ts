@@ -29,13 +29,13 @@ test('module data is skipped and counted by type', () => {
       .integer(2n ** 63n)
       .bytes(3, 0, 0, 0, 0, 4, 0, 0, 0, 0, 0, 0, 0, 0, 0);
   }
-  file.bytes(7).string('b').integer(moduleId('MBbloom--')).bytes(0).set('z', '2');
+  file.bytes(7).string('b').integer(moduleId('MBbloomCF')).bytes(0).set('z', '2');
   const { driver, content } = loadRdb(file.end(), { pieceBytes: () => 3 });
   expect([...driver.describeAll().keys()].sort()).toEqual(['a', 'z']);
   expect(driver.find('z')?.expiresAtMs).toBe(0);
   expect(content.modules).toEqual([
     { type: 'TSDB-TYPE', keys: 2, others: 1 },
-    { type: 'MBbloom--', keys: 1, others: 0 },
+    { type: 'MBbloomCF', keys: 1, others: 0 },
   ]);
 });
 

@@ -10,7 +10,7 @@ export interface RdbDatabase {
 
 /** Counts the data of one Redis module type, which only that module can read. */
 export interface ModuleData {
-  /** The type name that the module registered, such as `MBbloom--`. */
+  /** The type name that the module registered, such as `MBbloomCF`. */
   readonly type: string;
   keys: number;
   /** The number of auxiliary records, which belong to no key. */
@@ -29,12 +29,12 @@ export interface RdbContent {
   readonly sizeBytes: number;
   /** The number of records passed to the visitor. */
   readonly records: number;
-  /** True if the file contains JSON documents. */
-  readonly hasDocuments: boolean;
+  /** The format level that its JSON documents and Bloom filters need; 0 if it has none. */
+  readonly moduleLevel: number;
   /** The databases that have keys. Keys of skipped module types are not counted. */
   readonly databases: readonly RdbDatabase[];
   readonly libraries: LibraryMap;
-  /** The module data other than JSON documents, which is skipped. */
+  /** The module data other than JSON documents and Bloom filters, which is skipped. */
   readonly modules: readonly ModuleData[];
   /** The names that occur in the index definitions of RediSearch. */
   readonly searchNames: readonly string[];

@@ -8,13 +8,12 @@ import { Resharder } from '#backup/convert/reshard.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { LibraryMap } from '#storage/keyspace/libraries.ts';
 import { NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
-import { JSON_LEVEL } from '#storage/keyspace/record.ts';
 import type { RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
 import type { RdbContent } from './content.ts';
 import type { PartSource } from './export-plan.ts';
 import { RdbReader } from './reader.ts';
 
-/** The format level for RDB content without JSON: it may include streams, expiring hash fields and functions. */
+/** The format level for content without module values: it may include streams, expiring hash fields and functions. */
 const RDB_LEVEL = 3;
 
 export interface RdbImportOptions {
@@ -57,7 +56,7 @@ export async function planImport(
   }
   const libraries: LibraryMap = new Map(contents.flatMap((content) => [...content.libraries]));
   const { nowMs } = terms;
-  const formatLevel = contents.some(({ hasDocuments }) => hasDocuments) ? JSON_LEVEL : RDB_LEVEL;
+  const formatLevel = Math.max(RDB_LEVEL, ...contents.map(({ moduleLevel }) => moduleLevel));
   const head = { libraries, formatLevel };
   // These fields were unknown during the pass, and they affect only the size of the snapshot's head.
   sizeBytes += headBytes(nowMs, head) - headBytes(nowMs, PROVISIONAL_HEAD);

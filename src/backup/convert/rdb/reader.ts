@@ -15,7 +15,7 @@ import { viewOf } from '#base/copy.ts';
 import { readLibraryName } from '#engine/commands/scripting/library-text.ts';
 import { DATABASE_COUNT, hasPrefix, PREFIXES } from '#storage/keyspace/databases.ts';
 import type { Library, LibraryMap } from '#storage/keyspace/libraries.ts';
-import { STRING_AUTO, TIME_MODULUS, TYPE_STRING } from '#storage/keyspace/record.ts';
+import { levelOfType, STRING_AUTO, TIME_MODULUS, TYPE_STRING } from '#storage/keyspace/record.ts';
 import type { RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
 import {
   DamagedError,
@@ -32,6 +32,7 @@ import {
   typeOf,
 } from '#storage/rdb/dialect.ts';
 import {
+  BLOOM_MODULE,
   JSON_MODULE,
   readModuleType,
   skipKeyMetadata,
@@ -98,7 +99,7 @@ export class RdbReader {
   #createdAtMs = 0;
   #records = 0;
   #skippedKeys = 0;
-  #hasDocuments = false;
+  #moduleLevel = 0;
   readonly #libraries = new Map<string, Library>();
   readonly #databases = new Map<number, RdbDatabase>();
   readonly #modules = new Map<string, ModuleData>();
@@ -151,7 +152,7 @@ export class RdbReader {
       createdAtMs: this.#createdAtMs,
       sizeBytes: this.#window.offsetOf(this.#input.end),
       records: this.#records,
-      hasDocuments: this.#hasDocuments,
+      moduleLevel: this.#moduleLevel,
       databases: [...this.#databases.values()],
       libraries: this.#libraries,
       modules: [...this.#modules.values()],
@@ -390,7 +391,7 @@ export class RdbReader {
     const own = this.#own;
     input.string(own);
     const module = type === RDB_TYPE.module ? readModuleType(input) : null;
-    if (module !== null && module.name !== JSON_MODULE) {
+    if (module !== null && module.name !== JSON_MODULE && module.name !== BLOOM_MODULE) {
       this.#module(module.name).keys++;
       this.#moduleStrings = undefined;
       this.#stage = 'module';
@@ -407,8 +408,9 @@ export class RdbReader {
       this.#string(visitor, key);
     } else if (module !== null) {
       this.#collections.visitor = visitor;
-      this.#collections.document(module.version, this.#head, key);
-      this.#hasDocuments = true;
+      if (module.name === JSON_MODULE) this.#collections.document(module.version, this.#head, key);
+      else this.#collections.bloomFilter(module.version, this.#head, key);
+      this.#moduleLevel = Math.max(this.#moduleLevel, levelOfType(this.#head.type));
     } else {
       this.#collections.visitor = visitor;
       // Old versions could write empty collections. Redis also skips them.

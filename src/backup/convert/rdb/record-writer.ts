@@ -12,6 +12,7 @@ import type { RecordPartVisitor, RecordHead } from '#storage/keyspace/transfer/r
 import type { RdbForm } from '#storage/keyspace/types/declaration.ts';
 import { DECLARATIONS } from '#storage/keyspace/types/declarations.ts';
 import { ExpiringFields } from '#storage/rdb/expiring-fields.ts';
+import { BloomWriter } from '#storage/rdb/modules/bloom-writer.ts';
 import { JsonWriter } from '#storage/rdb/modules/json-writer.ts';
 import { writeLength } from '#storage/rdb/lengths.ts';
 import { RDB_TYPE, WRITTEN_RDB_TYPES } from '#storage/rdb/value-types.ts';
@@ -28,10 +29,11 @@ const KEPT_BYTES = 4 * 1024 * 1024;
 const NO_STORAGE_INDEX = -1;
 
 /** Buffers a value that can be encoded only when all its elements have arrived. */
-type WholeValue = BufferedStream | JsonWriter;
+type WholeValue = BufferedStream | JsonWriter | BloomWriter;
 
 function wholeValueOf(form: RdbForm | null): WholeValue | null {
   if (form === 'json') return new JsonWriter();
+  if (form === 'bloom') return new BloomWriter();
   return form === 'stream' ? new BufferedStream() : null;
 }
 
@@ -196,7 +198,7 @@ export class RdbRecordWriter implements RecordPartVisitor {
 
   addField(field: ByteRange, value: ByteRange): boolean {
     this.#left--;
-    if (this.#whole instanceof JsonWriter) {
+    if (this.#whole instanceof JsonWriter || this.#whole instanceof BloomWriter) {
       this.#whole.add(field, new Uint8Array(value.bytes.subarray(value.start, value.end)));
       return true;
     }

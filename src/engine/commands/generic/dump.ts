@@ -3,8 +3,8 @@ import { ByteWriter } from '#base/bytes.ts';
 import { genericCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { JsonError } from '#storage/json/errors.ts';
+import { DamagedError } from '#storage/rdb/damage.ts';
 import { ExpiringHashWriter } from '#storage/rdb/expiring-hash-writer.ts';
-import { WRITTEN_RDB_TYPES } from '#storage/rdb/value-types.ts';
 import { ValueWriter } from '#storage/rdb/value-writer.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
@@ -29,7 +29,7 @@ function run(context: CommandContext): void {
   const writer =
     form === 'hash' && keyspace.hashes.fieldsExpire
       ? new ExpiringHashWriter(payload, maxBytes, context.node.engine.name, keyspace.nowMs)
-      : new ValueWriter(payload, maxBytes, WRITTEN_RDB_TYPES[form]);
+      : new ValueWriter(payload, maxBytes, form);
   keyspace.visitFound(writer);
   try {
     writer.end((group, consumer) => seenAtMs(context, group, consumer));
@@ -37,8 +37,9 @@ function run(context: CommandContext): void {
     else if (payload.length === 0) reply.null();
     else reply.bulk(payload.bytes, 0, payload.length);
   } catch (error) {
-    if (!(error instanceof JsonError)) throw error;
-    reply.error(error.message);
+    if (error instanceof JsonError) reply.error(error.message);
+    else if (error instanceof DamagedError) reply.error(`ERR ${error.message}; delete the key`);
+    else throw error;
   }
   payload.clear();
 }

@@ -6,7 +6,7 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { effectBytesOf, writeRefusal } from '#engine/commands/memory-limits.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import type { NewValue } from '#storage/keyspace/new-value.ts';
-import { JSON_LEVEL, JSON_TYPE_NAME, type TypeName } from '#storage/keyspace/record.ts';
+import { levelOfType, type TypeName, VALUE_TYPES } from '#storage/keyspace/record.ts';
 import { TooLargeError } from '#storage/rdb/damage.ts';
 import type { ValueVisitor } from '#storage/rdb/value-reader.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
@@ -33,7 +33,7 @@ export class LimitedValue implements ValueVisitor {
   }
 
   begin(type: Exclude<TypeName, 'string'>, fieldsExpire: boolean): void {
-    if (type === JSON_TYPE_NAME && this.#context.node.formatLevel < JSON_LEVEL) {
+    if (this.#context.node.formatLevel < levelOfType(VALUE_TYPES[type])) {
       this.refusal = ERRORS.olderMembers;
       throw new TooLargeError(this.refusal);
     }

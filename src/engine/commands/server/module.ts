@@ -9,6 +9,7 @@ import type { EngineIdentity } from './version.ts';
 export const MODULES = [
   { name: 'ReJSON', group: 'json' },
   { name: 'search', group: 'search' },
+  { name: 'bf', group: 'bloom' },
 ] as const;
 
 /** Clients enable features by this number. From Redis 8 on, the modules have the version of the server. */
@@ -31,7 +32,7 @@ const list = serverCommand({
   name: 'list',
   arity: 2,
   since: '4.0.0',
-  summary: 'Returns the built-in modules, JSON and search.',
+  summary: 'Returns the built-in modules: JSON, search and Bloom filters.',
   complexity: 'O(1)',
   flags: ['admin', 'noscript'],
   categories: ['admin', 'dangerous'],
@@ -44,7 +45,7 @@ const help = helpOf({
   group: 'server',
   since: '5.0.0',
   categories: [],
-  lines: ['LIST', '    Return the built-in modules, JSON and search.'],
+  lines: ['LIST', '    Return the built-in modules: JSON, search and Bloom filters.'],
 });
 
 export const modules = serverCommand({

@@ -9,6 +9,7 @@ export const KEY_TYPES = {
   zset: 'Sorted set',
   stream: 'Stream',
   'ReJSON-RL': 'JSON',
+  'MBbloom--': 'Bloom filter',
 } as const;
 
 export type KeyType = keyof typeof KEY_TYPES;

@@ -43,7 +43,8 @@ function isOrdinary(host: ServingView, effect: EffectReader): boolean {
     effect.readBytes();
     checkOwned(host, tableOf(bytes, effect.valueStart, effect.valueEnd));
   }
-  return table !== DATABASE_MAP_TABLE && op !== EFFECT.copy && op !== EFFECT.overwrite;
+  const mayExpand = op === EFFECT.copy || op === EFFECT.overwrite || op === EFFECT.bloomAdd;
+  return table !== DATABASE_MAP_TABLE && !mayExpand;
 }
 
 function checkOwned(host: ServingView, table: number): void {

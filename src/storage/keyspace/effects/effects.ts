@@ -120,6 +120,13 @@ export const EFFECT = {
    * they nor the key need exist, so the effect also fits a partial copy of the sorted set. Format level 7.
    */
   sortedSetRemoveRange: 71,
+  /**
+   * key, page number, bytes: replaces a page of a Bloom filter, or deletes it if there are no bytes. Page 0 is the
+   * header, and creates the key if it does not exist. Format level 7.
+   */
+  bloomPage: 80,
+  /** key, hash of an item (16 bytes): sets its bits in the filter's last layer, and counts it. Format level 7. */
+  bloomAdd: 81,
 } as const;
 
 /** The format level of `series` and `sortedSetRemoveRange`. */
@@ -142,6 +149,8 @@ export const UNDO = {
   streamPut: 0xe5,
   /** key, group, previous last delivered ID and entries read, count: reverts the delivery of `count` entries. */
   streamUndeliver: 0xe6,
+  /** key, hash of an item, a byte for each of its bits that is 1 if the bit was clear: reverts `bloomAdd`. */
+  bloomUnadd: 0xf0,
 } as const;
 
 export type EffectOp = (typeof EFFECT)[keyof typeof EFFECT];
@@ -186,6 +195,8 @@ const OPERANDS_OF: Readonly<Record<keyof typeof EFFECT, readonly Operand[]>> = {
   streamGive: ['bytes', 'bytes', 'bytes', 'float64', 'integer'],
   streamAcknowledge: ['bytes', 'bytes'],
   jsonPatch: ['bytes', 'integer', 'integer', 'bytes'],
+  bloomPage: ['integer', 'bytes'],
+  bloomAdd: ['bytes'],
   series: ['series'],
   sortedSetRemoveRange: ['float64', 'bytes', 'float64', 'bytes'],
   libraryPut: ['bytes'],
@@ -204,7 +215,7 @@ export const OPERANDS: (readonly Operand[] | undefined)[] = [[]];
 const IS_ELEMENT_OP = new Uint8Array(256);
 for (const [name, op] of Object.entries(EFFECT)) {
   OPERANDS[op] = OPERANDS_OF[name as keyof typeof EFFECT];
-  if (/^(hash|setAdd|setRemove|sortedSet|list|stream|json)/.test(name)) IS_ELEMENT_OP[op] = 1;
+  if (/^(hash|setAdd|setRemove|sortedSet|list|stream|json|bloom)/.test(name)) IS_ELEMENT_OP[op] = 1;
 }
 
 /** True if this release knows the op. */

@@ -21,7 +21,7 @@ import { tableOf } from '#storage/keyspace/databases.ts';
 import { COMPACT_LEVEL, EFFECT, EffectWriter } from '#storage/keyspace/effects/effects.ts';
 import type { ElementRecorder } from '#storage/keyspace/effects/element-recorder.ts';
 import { EffectReader } from '#storage/keyspace/effects/reader.ts';
-import { JSON_LEVEL, TYPE_JSON, type ValueType } from '#storage/keyspace/record.ts';
+import { BLOOM_LEVEL, JSON_LEVEL, levelOfType, type ValueType } from '#storage/keyspace/record.ts';
 import type { Store } from '#storage/keyspace/store.ts';
 import { DECLARATIONS } from '#storage/keyspace/types/declarations.ts';
 import type { PartCopy } from './part-copy.ts';
@@ -169,7 +169,7 @@ export class SlotCopy {
   /** Returns the recorder of the value's type, set to the value's key. */
   #beginElements({ type, key, encoding, expiresAtMs }: RecordReader): ElementRecorder {
     const elements = (this.#elements[type] ??= DECLARATIONS[type].createRecorder(this.#recorder));
-    if (type === TYPE_JSON) this.#needs(JSON_LEVEL);
+    this.#needs(levelOfType(type));
     elements.begin(key, encoding, expiresAtMs);
     return elements;
   }
@@ -249,6 +249,7 @@ export class SlotCopy {
   #forwardWhole(): void {
     const { op, bytes, start, end } = this.#effects;
     if (op === EFFECT.jsonPatch) this.#needs(JSON_LEVEL);
+    if (op === EFFECT.bloomPage) this.#needs(BLOOM_LEVEL);
     if (isCompact(op)) this.#needs(COMPACT_LEVEL);
     this.#recorder.setLevel(0);
     this.#out.raw(bytes, start, end);

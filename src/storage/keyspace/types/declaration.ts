@@ -34,7 +34,7 @@ export interface HeldValue {
 }
 
 /** The Redis types that the RDB format can represent. */
-export type RdbForm = 'string' | 'hash' | 'list' | 'set' | 'zset' | 'stream' | 'json';
+export type RdbForm = 'string' | 'hash' | 'list' | 'set' | 'zset' | 'stream' | 'json' | 'bloom';
 
 interface CommonDeclaration<Api> {
   /** True if elements have an index, which the snapshot parts of a large value then contain. */

@@ -1,6 +1,7 @@
 /** The registry of value types: maps each type number to the type's implementation of declaration.ts. */
 import {
   type CollectionType,
+  TYPE_BLOOM,
   TYPE_HASH,
   TYPE_JSON,
   TYPE_LIST,
@@ -9,6 +10,7 @@ import {
   TYPE_STREAM,
   TYPE_STRING,
 } from '#storage/keyspace/record.ts';
+import { bloomType } from './bloom/declaration.ts';
 import type { CollectionDeclaration, StringDeclaration } from './declaration.ts';
 import { hashType } from './hash/declaration.ts';
 import { jsonType } from './json/declaration.ts';
@@ -30,4 +32,5 @@ export const DECLARATIONS: Declarations = {
   [TYPE_SORTED_SET]: sortedSetType,
   [TYPE_STREAM]: streamType,
   [TYPE_JSON]: jsonType,
+  [TYPE_BLOOM]: bloomType,
 };

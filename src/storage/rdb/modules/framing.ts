@@ -11,6 +11,9 @@ export interface ModuleType {
 }
 
 export const JSON_MODULE = 'ReJSON-RL';
+export const BLOOM_MODULE = 'MBbloom--';
+/** The only encoding version of Bloom filters that is read and written. */
+export const BLOOM_VERSION = 4;
 
 /** The opcodes of items. */
 export const ITEM = { end: 0, signed: 1, unsigned: 2, float: 3, double: 4, string: 5 } as const;

@@ -90,7 +90,7 @@ const RESTORED = {
   state: 'done',
   result: {
     type: 'restored',
-    leftOut: ['3 keys of the module type MBbloom--'],
+    leftOut: ['3 keys of the module type MBbloomCF'],
     seeds: SHARDS.map((shard) => ({ shard, digest: `digest-${shard}`, records: 3 })),
   },
 } as const satisfies BackupJobState;
