@@ -65,7 +65,8 @@ function loadChunk(context: CommandContext): string | null {
   const pages = pagesFor(chunk.length) + 1;
   const bytes = pages * PAGE_BYTES;
   const refusal = writeRefusal(context, bytes, effectBytesOf(context, 1, pages, bytes));
-  if (refusal === null) filters.writeBytes(args.view(1), extent, offset, chunk);
+  if (refusal === null)
+    filters.writeBytes(args.bytes, args.start(1), args.end(1), extent, offset, chunk);
   return refusal;
 }
 

@@ -113,7 +113,14 @@ export class BloomFilters {
   }
 
   /** Overwrites bytes of one layer of the open filter, which is that of `key`. */
-  writeBytes(key: Uint8Array, extent: Extent, offset: number, bytes: Uint8Array): void {
+  writeBytes(
+    key: Uint8Array,
+    start: number,
+    end: number,
+    extent: Extent,
+    offset: number,
+    bytes: Uint8Array,
+  ): void {
     for (const { page, pageBytes, from, to, at } of partsOf(extent, offset, bytes.length)) {
       const old = this.filter.read(page);
       const part = bytes.subarray(at, at + to - from);
@@ -121,7 +128,7 @@ export class BloomFilters {
       const content = new Uint8Array(pageBytes);
       content.set(old.subarray(0, pageBytes));
       content.set(part, from);
-      this.setPage(key, 0, key.length, page, isZero(content) ? NO_BYTES : content);
+      this.setPage(key, start, end, page, isZero(content) ? NO_BYTES : content);
     }
   }
 
