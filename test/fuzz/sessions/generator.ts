@@ -57,7 +57,10 @@ export class Generator {
   command(entry: CommandEntry = this.#dice.pick(this.#weighted)): string[] {
     const dice = this.#dice;
     const { group, arguments: docs = [] } = entry.spec;
-    const parts = group === 'search' ? searchArguments(dice, entry.name) : this.#parts(docs, group);
+    const isFreeForm = group === 'search' && !entry.name.startsWith('ft.sug');
+    const parts = isFreeForm
+      ? searchArguments(dice, entry.name, () => this.#values.key('hash'))
+      : this.#parts(docs, group);
     if (docs.length > 0 && dice.chance(0.25)) {
       for (let left = dice.between(1, 3); left > 0; left--) this.#mutate(parts, docs, group);
     }

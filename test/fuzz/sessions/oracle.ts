@@ -8,6 +8,7 @@
  * - the user may access the key, and may write it if it changes;
  * - only a writing command changes a key, and not while a slot migration holds writes back.
  */
+import { NEWEST_ENGINE_VERSION } from '#base/engine-version.ts';
 import { latin1 } from '#base/bytes.ts';
 import { InvariantError } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
@@ -121,7 +122,7 @@ function withChecks(spec: CommandSpec, prefix = ''): CommandSpec {
 
 /** Every command of the newest engine version, wrapped with the checks. */
 export const WATCHED_COMMANDS = new CommandIndex(
-  admittedCommands(false, '7.3').map((spec) => withChecks(spec)),
+  admittedCommands(false, NEWEST_ENGINE_VERSION).map((spec) => withChecks(spec)),
 );
 
 function mayAccess({ context }: Running, key: Uint8Array, access: number): boolean {

@@ -22,6 +22,7 @@ const KEY_GROUPS = [
   'hyperloglog',
   'json',
   'bloom',
+  'search',
 ];
 const ODD_KEYS = ['', 'STORE', 'STREAMS', '{}', `${latin1(prefixOf(1))}k`, latin1(prefixOf(0))];
 const ELEMENTS = ['a', 'b', 'c', 'd', '1', '2', '', '\0\xff\r\n', 'x'.repeat(70), 'y'.repeat(5000)];
