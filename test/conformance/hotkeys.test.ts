@@ -58,6 +58,6 @@ test.skipIf(!hasServer('redis-8.8')).each([
   for (const line of [...steps.map((step) => `HOTKEYS ${step}`.trim()), ...LOAD]) {
     const words = line.split(' ');
     const [ours, theirs] = [client.send(...words), await redis.call(...words)];
-    expect(ours.replace(TOTALS, '$1'), line).toBe(theirs.replace(TOTALS, '$1'));
+    expect([line, ours.replace(TOTALS, '$1')]).toEqual([line, theirs.replace(TOTALS, '$1')]);
   }
 });

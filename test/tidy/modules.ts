@@ -270,6 +270,7 @@ export const MODULES: Record<string, Module> = {
       '#management',
       '#monitoring/metrics/cloudwatch.ts',
       '#protocol/acl',
+      '#protocol/admin/metric-history.ts',
       '#protocol/config',
       'node:',
       '@aws-sdk',

@@ -161,7 +161,7 @@ export const NODE_MODULES: Record<string, Module> = {
   'src/protocol/admin': { pure: true, may: ['#base', '#protocol/acl'] },
   'src/protocol/auth': { pure: false, may: ['#protocol/acl', 'node:', 'pino'] },
   'src/protocol/backup': { pure: true, may: ['#base'] },
-  'src/protocol/config': { pure: true, may: [] },
+  'src/protocol/config': { pure: true, may: ['#base'] },
   'src/protocol/log': { pure: true, may: [] },
   'src/protocol/replicator': { pure: true, may: ['#protocol/backup'] },
   'src/protocol/resp': { pure: true, may: ['#base'] },

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
-import { METRIC_HISTORY_PATH, type MetricHistory } from '#base/metric-history.ts';
+import { METRIC_HISTORY_PATH, type MetricHistory } from '#protocol/admin/metric-history.ts';
 import type { LocalMember } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';

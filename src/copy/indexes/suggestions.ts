@@ -7,7 +7,7 @@ import type { Client, Key, Sides } from '#copy/client/client.ts';
 import { dictionaryNames } from './dictionaries.ts';
 
 /** Matches a member in the layout of `#engine/commands/search/suggestion-entries.ts`. */
-// biome-ignore lint/suspicious/noControlCharactersInRegex: the layout is binary.
+// oxlint-disable-next-line no-control-regex -- The layout is binary.
 const ENTRY = /^\x01S[^\0]*\0[^\0]*\0.{8}/s;
 const SCAN_COUNT = 1000;
 

@@ -112,6 +112,7 @@ test.each(['FLAT', 'HNSW'])(
       harness
         .search(`${filter}=>[KNN ${k} @v $v AS d]`, 'RETURN 1 d PARAMS 2 v', vectorOf(0, 0))
         .flat()
+        .map(String)
         .join(' ');
     put('many', 'x', ...Array.from({ length: 40 }, (_, i) => 1 + i / 40));
     put('two', 'y', 9, 3);
@@ -132,7 +133,7 @@ test.each(['FLAT', 'HNSW'])(
   },
 );
 
-test.each([
+test.each<readonly [string, number]>([
   ['SCORE 0.5 NOHL SCHEMA t TEXT phonetic TAG n NUMERIC', 6],
   [`SCHEMA v ${vectorField('FLOAT32')}`, 6],
   [`SCHEMA v ${vectorField('FLOAT64')}`, 7],

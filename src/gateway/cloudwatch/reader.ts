@@ -5,7 +5,7 @@
 import { get, type IncomingMessage } from 'node:http';
 import type { Metric } from '@aws-sdk/client-cloudwatch';
 import type { MemoryCluster } from '#api/kinds.ts';
-import { METRIC_HISTORY_PATH, type MetricPoint } from '#base/metric-history.ts';
+import { METRIC_HISTORY_PATH, type MetricPoint } from '#protocol/admin/metric-history.ts';
 import type { Address } from '#gateway/backend.ts';
 import { nodesOf } from '#gateway/memorydb/cluster-view.ts';
 import { find } from '#gateway/memorydb/objects.ts';

@@ -1,5 +1,5 @@
 /** Aggregates the one-minute points of members into CloudWatch statistics. A period without a point has no entry. */
-import type { MetricPoint } from '#base/metric-history.ts';
+import type { MetricPoint } from '#protocol/admin/metric-history.ts';
 import { invalidValue } from '#gateway/protocol/fault.ts';
 
 const STATISTICS = ['SampleCount', 'Average', 'Sum', 'Minimum', 'Maximum'] as const;

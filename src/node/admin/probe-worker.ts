@@ -9,7 +9,7 @@
 import type { ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { MessagePort } from 'node:worker_threads';
-import { METRIC_HISTORY_PATH } from '#base/metric-history.ts';
+import { METRIC_HISTORY_PATH } from '#protocol/admin/metric-history.ts';
 import { createServer } from './http.ts';
 import type { ProbeAnswer, ProbeQuestion, ProbeRequest, ProbeWorkerData } from './probes.ts';
 

@@ -18,6 +18,7 @@ test.each([
     info: new Info(INFO),
     commands: [{ name, flags: ['write', 'module'] }],
     isMovingSlots: false,
+    bloomSettings: [],
     replicationRefusal: '',
   };
   const target = {

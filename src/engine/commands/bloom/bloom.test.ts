@@ -65,8 +65,8 @@ test.each([
   ['MODULE LIST', /name \$2 bf/],
   ['ACL CAT bloom', /^\*10 /],
 ])('%s', (lines, expected) => {
-  if (typeof expected === 'string') expect(lastReply(lines)).toBe(expected);
-  else expect(lastReply(lines)).toMatch(expected);
+  const reply = lastReply(lines);
+  expect(expected instanceof RegExp && expected.test(reply) ? expected : reply).toBe(expected);
 });
 
 test('only a change raises an event', () => {

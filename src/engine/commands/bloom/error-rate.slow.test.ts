@@ -33,7 +33,7 @@ test.each([
   countOnes(engine, 'BF.MADD', 'present:', ITEMS);
   expect(countOnes(engine, 'BF.MEXISTS', 'present:', ITEMS)).toBe(ITEMS);
   const measured = countOnes(engine, 'BF.MEXISTS', 'absent:', PROBES) / PROBES;
-  console.log(`error rate ${rate}, capacity ${options}: measured ${measured}`);
+  process.stdout.write(`error rate ${rate}, capacity ${options}: measured ${measured}\n`);
   expect(measured / (rate * share)).toBeGreaterThan(0.85);
   expect(measured / (rate * share)).toBeLessThan(1.15);
 });

@@ -21,7 +21,7 @@ test('suggestions rank by score and length, ignore case, and put an exact match 
   );
   expect(replies).toEqual([1, 2, 3, 4, 5]);
   expect(send('FT.SUGGET s HEL')).toEqual(['hel', 'Hello', 'helicopter']);
-  expect(send('FT.SUGGET s he MAX 2 WITHSCORES')).toEqual(['hem', '6.36396103068', 'Hello', '1.5']);
+  expect(send('FT.SUGGET s hE MAX 2 WITHSCORES')).toEqual(['hem', '6.36396103068', 'Hello', '1.5']);
   for (const prefix of ['hxllo', 'hllo', 'heello'])
     expect(send(`FT.SUGGET s ${prefix} FUZZY`)).toEqual(['Hello']);
   expect(send('FT.SUGGET none a')).toEqual([]);

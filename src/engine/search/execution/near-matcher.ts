@@ -42,7 +42,7 @@ function hasWindow(
     let first = 0;
     let last = -1;
     for (const [i, list] of lists.entries()) {
-      while (isInOrder && list[next[i]] <= last) next[i]++;
+      if (isInOrder) while (list[next[i]] <= last) next[i]++;
       if (next[i] === list.length) return false;
       if (list[next[i]] < lists[first][next[first]]) first = i;
       last = Math.max(last, list[next[i]]);

@@ -187,7 +187,8 @@ class QueryParser {
     const continues = (): boolean => this.#options.dialect === 1 && scanner.seesMatch(PLAIN_WORD);
     const isList = continues();
     const children = [parseText(scanner, fields, this.#textOptions)];
-    while (isList && this.#hasOperand() && continues())
+    if (!isList) return this.#intersect(children);
+    while (this.#hasOperand() && continues())
       children.push(parseText(scanner, fields, this.#textOptions));
     return this.#intersect(children);
   }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Histogram } from '#base/histogram.ts';
-import type { MetricHistory } from '#base/metric-history.ts';
+import type { MetricHistory } from '#protocol/admin/metric-history.ts';
 import { CLOUDWATCH, CLOUDWATCH_UNITS } from '#monitoring/metrics/cloudwatch.ts';
 import type { HistorySample } from '#monitoring/metrics/history-metrics.ts';
 import { MetricRing } from './history.ts';

@@ -4,7 +4,7 @@
  */
 import { setImmediate } from 'node:timers/promises';
 import type { Clock } from '#base/clock.ts';
-import type { MetricPoint } from '#base/metric-history.ts';
+import type { MetricPoint } from '#protocol/admin/metric-history.ts';
 import { HISTORY_METRICS, type HistorySample } from '#monitoring/metrics/history-metrics.ts';
 
 const NAMES = Object.keys(HISTORY_METRICS);

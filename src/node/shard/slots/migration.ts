@@ -46,7 +46,6 @@ interface MigratingMember
     | 'migrationWaiters'
     | 'search'
     | 'newestBatch'
-    | 'search'
   >;
 }
 
