@@ -45,6 +45,24 @@ test('a page stays full if one of its documents is deleted between the passes', 
 });
 
 test.each([
+  ['FT.SEARCH', '*', 'SORTBY n RETURN 1 n'],
+  ['FT.SEARCH', '*=>[KNN 10 @v $v]', 'RETURN 1 n'],
+  ['FT.AGGREGATE', '*', 'SORTBY 1 @n'],
+])('a page omits a document that moves away between the passes: %s %s', (command, query, order) => {
+  for (let moveAt = 0, steps = Infinity; moveAt < steps; moveAt++) {
+    const harness = documents(12, 1);
+    harness.limits.stepUnits = 30;
+    steps = 0;
+    harness.betweenSteps = () => {
+      if (steps++ === moveAt) harness.put('d5', { n: 99, v: vectorOf(99) });
+    };
+    const reply = harness.call(command, query, `${order} LIMIT 4 3 PARAMS 2 v`, vectorOf(0));
+    const numbers = reply.filter((item) => Array.isArray(item)).map(([, n]) => Number(n));
+    expect(['4,5,6', '4,6,7']).toContain(numbers.join());
+  }
+});
+
+test.each([
   ['*', '', 20],
   ['*', 'FILTER @n<5', 5],
   ['*', 'SORTBY 1 @n', 20],

@@ -2,6 +2,7 @@
 import type { Task } from './distributed/job.ts';
 import { SearchError } from './errors.ts';
 import { type Merged, type Pass, WHOLE } from './plans/plan.ts';
+import { identityOf } from './results/values.ts';
 
 /** Runs one pass on all shards and merges the parts. */
 export type RunPass = (pass: Pass) => Task<Merged>;
@@ -12,16 +13,18 @@ const MAX_KEY_BYTES = 1024 * 1024;
 
 /**
  * The second pass matches, sorts and loads the page's documents again, so each row shows one state of its key. If one
- * of them no longer matches, the page would be short, so both passes are repeated.
+ * of them no longer matches or has another sort value, the page would be short or show a row of another page, so both
+ * passes are repeated.
  */
 export function* runPage(run: RunPass): Task<Merged> {
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const ranking = yield* rank(run);
     if (ranking === null) break;
-    const { keys = [], total } = ranking;
+    const { keys = [], sortValues = [], total } = ranking;
     if (keys.reduce((bytes, key) => bytes + key.length + 4, 0) > MAX_KEY_BYTES) break;
     const page = yield* run({ kind: 'load', keys, total });
-    if (page.keys?.length === keys.length) return page;
+    if (page.keys?.length !== keys.length) continue;
+    if (identityOf(page.sortValues ?? []) === identityOf(sortValues)) return page;
   }
   return yield* run(WHOLE);
 }

@@ -82,10 +82,19 @@ export class AggregatePlan implements Plan<Row> {
     pass: Pass,
   ): Steps<Merged> {
     const { segments } = this.#pipeline;
-    const collector = createCollector(this.#firstSegment(pass).stage, budgets);
+    const { stage } = this.#firstSegment(pass);
+    const collector = createCollector(stage, budgets);
     for (const partial of rowsByShard) yield* collector.merge(partial);
     const keys: string[] = [];
-    let rows = pass.kind === 'whole' ? collector.finish() : notingKeys(collector.finish(), keys);
+    const sortValues: Value[] = [];
+    const hasScores = this.#pipeline.loads.values().some(({ kind }) => kind === 'score');
+    const sortKeys = stage.kind === 'sort' && !hasScores ? stage.keys : [];
+    let rows = collector.finish();
+    if (pass.kind !== 'whole')
+      rows = observed(rows, (row) => {
+        keys.push(row[ORDER_COLUMN] as string);
+        for (const { column } of sortKeys) sortValues.push(row[column]);
+      });
     let inputCount = total;
     for (const segment of pass.kind === 'rank' ? [] : segments.slice(1))
       [rows, inputCount] = yield* runSegment(segment, rows, budgets);
@@ -103,6 +112,7 @@ export class AggregatePlan implements Plan<Row> {
     return {
       total,
       keys,
+      sortValues,
       queue,
       write: resultsReply(onlyCounts ? inputCount : replyRows.length, replyRows),
     };
@@ -173,9 +183,9 @@ function withOnlyKeys(row: Row, { keys }: SortStage): Row {
   return ranked;
 }
 
-function* notingKeys(rows: RowStream, keys: string[]): RowStream {
+function* observed(rows: RowStream, observe: (row: Row) => void): RowStream {
   for (const row of rows) {
-    if (row !== undefined) keys.push(row[ORDER_COLUMN] as string);
+    if (row !== undefined) observe(row);
     yield row;
   }
 }

@@ -7,7 +7,7 @@ import { combine, type Query } from '#engine/search/query/query.ts';
 import type { Rows } from '#engine/search/results/part.ts';
 import type { WriteReply } from '#engine/search/results/replies.ts';
 import type { RowQueue } from '#engine/search/results/row-queue.ts';
-import type { Cell } from '#engine/search/results/values.ts';
+import type { Cell, Value } from '#engine/search/results/values.ts';
 
 /** Narrows one run of a command. paging.ts and cursors.ts combine several runs into a reply. */
 export type Pass =
@@ -27,6 +27,8 @@ export interface Merged {
   readonly total: number;
   /** The documents that a pass other than `whole` has selected, in order. */
   readonly keys?: readonly string[];
+  /** The values that have placed those documents. It omits scores, which every write to the index changes. */
+  readonly sortValues?: readonly Value[];
   /** The rows of a command with WITHCURSOR, which `write` omits. */
   readonly queue?: RowQueue;
 }

@@ -110,6 +110,10 @@ export class SearchPlan implements Plan<Hit> {
     return {
       total,
       keys: page.map((hit) => hit[KEY]),
+      sortValues:
+        pass.kind === 'whole' || this.#sortProperty.kind === 'score'
+          ? []
+          : page.map((hit) => [hit[DISTANCE], hit[SORT_VALUE]]),
       write: resultsReply(
         total,
         page.map((hit) => this.#replyRowOf(hit)),
