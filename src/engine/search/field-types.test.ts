@@ -146,3 +146,21 @@ test.each<readonly [string, number]>([
 ])('the definition %s needs format level %i', (definition, level) => {
   expect(formatLevelOf(parseSchema(definition.split(' ')))).toBe(level);
 });
+
+test('the FILTER of an index compares NUMERIC fields as numbers', () => {
+  const harness = new IndexHarness('FILTER @a>@b SCHEMA a NUMERIC b NUMERIC');
+  harness.put('less', { a: 9, b: 10 });
+  harness.put('more', { a: 10, b: 9 });
+  expect(harness.keys('*')).toEqual(['more']);
+});
+
+test('expressions and sorting read JSON numbers and Booleans as numbers', () => {
+  const harness = new IndexHarness('ON JSON FILTER @shown SCHEMA $.shown AS shown TAG');
+  for (const n of [9, 10, 100, 1])
+    harness.putJson(`d${n}`, { n, text: String(n), isTen: n === 10, shown: n > 1, pi: Math.PI });
+  const rows = (stages: string) => harness.call('FT.AGGREGATE', '*', stages).slice(1).flat();
+  expect(rows('LOAD 3 $.n AS x SORTBY 1 @x')).toEqual(['x', '9', 'x', '10', 'x', '100']);
+  expect(rows('LOAD 3 $.text AS x SORTBY 1 @x')).toEqual(['x', '10', 'x', '100', 'x', '9']);
+  expect(rows('LOAD 3 $.isTen AS x FILTER @x')).toEqual(['x', '1']);
+  expect(rows('LOAD 3 $.pi AS x LIMIT 0 1')).toEqual(['x', String(Math.PI)]);
+});

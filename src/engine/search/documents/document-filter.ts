@@ -1,9 +1,9 @@
 /** Evaluates the FILTER expression of FT.CREATE, which decides whether a key is a document of the index. */
-import { latin1 } from '#base/bytes.ts';
 import { type Expression, parseExpression } from '#engine/search/aggregate/expression.ts';
 import { isTrue } from '#engine/search/aggregate/functions.ts';
 import { SearchError } from '#engine/search/errors.ts';
 import type { Field } from '#engine/search/schema/schema.ts';
+import { parseNumber } from '#engine/search/text/numbers.ts';
 import { type DocumentReader, IndexingError, MAX_INDEXED_BYTES } from './document-reader.ts';
 
 const KEY = '__key';
@@ -14,6 +14,8 @@ export class DocumentFilter {
   readonly #expression: Expression;
   /** The hash field or JSON path of each column. */
   readonly #identifiers: string[] = [];
+  /** The identifiers of the NUMERIC fields. */
+  readonly #numeric: ReadonlySet<string>;
 
   /** Throws a {@link SearchError} if the expression is invalid. */
   constructor(text: string, fields: readonly Field[]) {
@@ -27,6 +29,9 @@ export class DocumentFilter {
       return identifiers.indexOf(identifier);
     };
     this.text = text;
+    this.#numeric = new Set(
+      fields.filter(({ type }) => type === 'NUMERIC').map(({ identifier }) => identifier),
+    );
     this.#expression = parseExpression(text, { parameters: new Map(), columnOf });
   }
 
@@ -35,8 +40,10 @@ export class DocumentFilter {
     try {
       const row = this.#identifiers.map((identifier) => {
         if (identifier === KEY) return key();
-        const bytes = reader.load(identifier, MAX_INDEXED_BYTES);
-        return bytes === null ? null : latin1(bytes);
+        const value = reader.loadOperand(identifier, MAX_INDEXED_BYTES);
+        if (typeof value !== 'string' || !this.#numeric.has(identifier)) return value;
+        const number = parseNumber(value);
+        return Number.isNaN(number) ? value : number;
       });
       return isTrue(this.#expression(row, { bytes: 0 }));
     } catch (error) {

@@ -33,6 +33,8 @@ export interface DocumentReader {
   vectors(field: VectorField): Uint8Array[];
   /** Returns a hash field or the first match of a JSON path, as a reply shows it. Throws if it exceeds `maxBytes`. */
   load(identifier: string, maxBytes: number): Uint8Array | null;
+  /** Like {@link load}, but for expressions and sorting, in which a JSON number or Boolean is a number. */
+  loadOperand(identifier: string, maxBytes: number): string | number | null;
   /** Like {@link load}, but returns all matches of a JSON path as one JSON array. */
   loadMatches(identifier: string, maxBytes: number): Uint8Array | null;
   /** Like {@link load}, for the whole document. */

@@ -67,6 +67,11 @@ export class HashReader implements DocumentReader {
     return value;
   }
 
+  loadOperand(identifier: string, maxBytes: number): string | null {
+    const value = this.load(identifier, maxBytes);
+    return value === null ? null : latin1(value);
+  }
+
   loadMatches(identifier: string, maxBytes: number): Uint8Array | null {
     return this.load(identifier, maxBytes);
   }

@@ -1,5 +1,5 @@
 /** Reads JSON values as documents. A path may select several values, or one array of them. */
-import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
+import { ByteWriter, fromLatin1, latin1 } from '#base/bytes.ts';
 import { JsonError } from '#storage/json/errors.ts';
 import { Budget } from '#storage/json/limits.ts';
 import { parsePath } from '#storage/json/path/parser.ts';
@@ -30,6 +30,7 @@ const PATH_COST_BYTES = 512;
 const NULL = 0x6e;
 const TRUE = 0x74;
 const FALSE = 0x66;
+const INTEGER = /^-?\d+$/;
 
 /** The work that paths may do on one document, apart from copying their matches. */
 const MAX_PATH_WORK = 4 * 1024 * 1024;
@@ -113,6 +114,17 @@ export class JsonReader implements DocumentReader {
     if (text[0] === TRUE || text[0] === FALSE) return fromLatin1(text[0] === TRUE ? '1' : '0');
     const string = readString(text);
     return string === null ? text : fromLatin1(string);
+  }
+
+  loadOperand(identifier: string, maxBytes: number): string | number | null {
+    const text = this.#loadedMatches(identifier, maxBytes).at(0) ?? null;
+    if (text === null || text[0] === NULL) return null;
+    if (text[0] === TRUE || text[0] === FALSE) return Number(text[0] === TRUE);
+    const number = readNumber(text);
+    if (number === null) return readString(text) ?? latin1(text);
+    // Rounding would merge distinct 64-bit IDs.
+    const isRounded = Math.abs(number) > Number.MAX_SAFE_INTEGER && INTEGER.test(latin1(text));
+    return isRounded ? latin1(text) : number;
   }
 
   loadAll(maxBytes: number, visit: (name: string, value: Uint8Array) => void): void {

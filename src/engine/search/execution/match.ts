@@ -123,7 +123,14 @@ export class Match implements ScoredDocument {
     });
   }
 
-  /** Returns a property for sorting or computing. A NUMERIC field comes from the index, as a number. */
+  /** Like {@link value}, but a JSON number or Boolean outside a NUMERIC field is a number too. */
+  operand(property: Property): string | number | null {
+    if (property.kind !== 'stored' || property.field?.type === 'NUMERIC')
+      return this.value(property);
+    return this.#read((reader, maxBytes) => reader.loadOperand(property.identifier, maxBytes));
+  }
+
+  /** Returns a property as text or as a number. A NUMERIC field comes from the index, as a number. */
   value(property: Property): string | number | null {
     if (property.kind === 'stored' && property.field?.type === 'NUMERIC') {
       return this.#context.contents.termIndex.firstNumber(this.doc, dictionaryOf(property.field));

@@ -130,8 +130,8 @@ export class AggregatePlan implements Plan<Row> {
     const { documentWidth, loads, usedColumns, matchedWordsColumn, isGrouped } = this.#pipeline;
     const row = emptyRow(key, documentWidth);
     for (const [column, property] of loads) {
-      if (pass.kind === 'rank' && !usedColumns.has(column)) continue;
-      row[column] = match.value(property);
+      if (usedColumns.has(column)) row[column] = match.operand(property);
+      else if (pass.kind !== 'rank') row[column] = match.value(property);
       memory.reserve(sizeOf(row[column]));
     }
     if (matchedWordsColumn !== null) row[matchedWordsColumn] = match.matchedWords();
