@@ -111,3 +111,14 @@ test('RANDOM_SAMPLE returns distinct rows, whichever shards hold them', () => {
   expect(sample()).toEqual(split);
   expect(new Set(split).size).toBe(5);
 });
+
+test('the grouped values break ties, even if an APPLY replaces them', () => {
+  const harness = documents(20, 1);
+  const top = (stage: string) =>
+    harness
+      .call('FT.AGGREGATE', '*', `GROUPBY 1 @n REDUCE COUNT 0 AS c ${stage} SORTBY 1 @c MAX 2`)
+      .slice(1);
+  const rows = (...numbers: string[]) => numbers.map((n) => ['n', n, 'c', '1']);
+  expect(top('')).toEqual(rows('0', '1'));
+  expect(top('APPLY 50-@n AS n')).toEqual(rows('50', '49'));
+});

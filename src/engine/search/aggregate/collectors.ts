@@ -21,6 +21,8 @@ export interface GroupStage {
   readonly kind: 'group';
   readonly columns: readonly number[];
   readonly reducers: readonly Reducer[];
+  /** False if the next stage orders the rows completely, so the groups can come in any order. */
+  readonly sortsGroups: boolean;
 }
 
 /** Yields the rows of a stage in order, and undefined at the end of a step. */
@@ -137,10 +139,12 @@ class Grouper implements Collector {
     }
   }
 
-  /** Yields the groups in the order of their values. Only the next stage decides how many of them stay in memory. */
+  /** Yields the groups, by default in the order of their values. Only the next stage decides how many of them stay in memory. */
   *finish(): RowStream {
     this.#memory.releaseAll();
-    for (const group of yield* this.#groups.sorted()) {
+    const order = this.#stage.sortsGroups ? yield* this.#groups.sorted() : null;
+    for (let at = 0; at < this.#groups.size; at++) {
+      const group = order?.[at] ?? at;
       const row = [...emptyRow(0, FIRST_NAMED_COLUMN), ...this.#groups.valuesOf(group)];
       for (const [i, reducer] of this.#stage.reducers.entries())
         row.push(yield* finishReducer(reducer, this.#states[i].take(group), this.#budgets));

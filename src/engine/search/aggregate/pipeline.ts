@@ -100,7 +100,12 @@ export class Pipeline {
       column: this.#columnOf(name),
       isDescending,
     }));
-    this.#endSegment({ kind: 'sort', keys, offset: 0, count });
+    this.#endSegment({
+      kind: 'sort',
+      keys: [...keys, ...this.#takeGroupOrder()],
+      offset: 0,
+      count,
+    });
   }
 
   /**
@@ -129,7 +134,7 @@ export class Pipeline {
   group(names: readonly string[], calls: readonly ReducerCall[]): void {
     const columns = names.map(this.#columnOf);
     const reducers = calls.map(({ name, args }) => parseReducer(name, args, this.#columnOf));
-    this.#endSegment({ kind: 'group', columns, reducers });
+    this.#endSegment({ kind: 'group', columns, reducers, sortsGroups: true });
     this.isGrouped = true;
     this.requested.clear();
     this.columns.clear();
@@ -172,6 +177,23 @@ export class Pipeline {
       throw new SearchError(`ERR a row can have at most ${MAX_COLUMNS} properties`);
     if (!this.isGrouped) this.documentWidth = FIRST_NAMED_COLUMN + this.columns.size;
     return column;
+  }
+
+  /**
+   * Returns sort keys that break ties in the order of the preceding GROUPBY, which then need not sort all its groups.
+   * Returns none if an APPLY has replaced a grouped value.
+   */
+  #takeGroupOrder(): SortStage['keys'] {
+    const last = this.segments.at(-1);
+    if (last?.stage.kind !== 'group') return [];
+    const columns = last.stage.columns.map((_, i) => FIRST_NAMED_COLUMN + i);
+    if (this.#transforms.some(({ column }) => column !== null && columns.includes(column)))
+      return [];
+    this.segments[this.segments.length - 1] = {
+      ...last,
+      stage: { ...last.stage, sortsGroups: false },
+    };
+    return columns.map((column) => ({ column, isDescending: false }));
   }
 
   #endSegment(stage: Segment['stage']): void {
