@@ -61,3 +61,11 @@ test('other values and bad arguments are refused', () => {
     expect(send(line)).toMatch(/^-ERR/);
   expect(send('DBSIZE')).toBe(2);
 });
+
+test('the best of several thousand suggestions keep the order of their texts on a tie', () => {
+  const { send } = start(
+    ...Array.from({ length: 2500 }, (_, i) => `FT.SUGADD s a${1000 + i} ${i % 900}`),
+  );
+  expect(send('FT.SUGGET s a MAX 3')).toEqual(['a1899', 'a2799', 'a1898']);
+  expect(send('FT.SUGGET s a MAX 1000')).toHaveLength(1000);
+});

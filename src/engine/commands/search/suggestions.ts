@@ -21,6 +21,7 @@ const MAX_TEXT_BYTES = 1024;
 const MAX_PAYLOAD_BYTES = 16_384;
 const MAX_ARGUMENTS = 16;
 const MAX_SUGGESTIONS = 1000;
+const BATCH_SIZE = 1000;
 /**
  * The score of a suggestion that equals the prefix, and the factor for one that differs by an edit, as in RediSearch.
  */
@@ -119,7 +120,13 @@ function bestSuggestions(
 ): Suggestion[] {
   const [first, end] = ranksOf(sortedSets, isFuzzy ? '' : prefix);
   const entry = new EntryReader(sortedSets);
+  // Sorting in batches keeps the work for each entry small, even if each one is better than all earlier ones.
   const best: { rank: number; score: number }[] = [];
+  let lowestScore = -Infinity;
+  const keepBest = (): void => {
+    best.sort((a, b) => b.score - a.score).splice(count);
+    if (best.length === count) lowestScore = best[count - 1].score;
+  };
   sortedSets.seek(first);
   for (let rank = first; rank < end; rank++, sortedSets.next()) {
     const edits = entry.locate() ? editsTo(entry, prefix) : Infinity;
@@ -129,10 +136,9 @@ function bestSuggestions(
       edits + extraBytes === 0
         ? EXACT_SCORE
         : (entry.score * EDIT_FACTOR ** edits) / Math.sqrt(1 + extraBytes);
-    if (best.length === count && !(score > best[count - 1].score)) continue;
-    best.splice(best.findLastIndex((other) => other.score >= score) + 1, 0, { rank, score });
-    best.length = Math.min(best.length, count);
+    if (score > lowestScore && best.push({ rank, score }) >= count + BATCH_SIZE) keepBest();
   }
+  keepBest();
   return best.map(({ rank, score }) => {
     sortedSets.seek(rank);
     entry.locate();

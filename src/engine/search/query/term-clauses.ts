@@ -126,7 +126,8 @@ function withSynonyms(word: string, synonyms: SynonymGroups): string[] {
     groups = new Map();
     groupsByWord.set(synonyms, groups);
     for (const [, words] of synonyms)
-      for (const one of words) groups.set(one, [...(groups.get(one) ?? []), words]);
+      for (const one of words)
+        if (groups.get(one)?.push(words) === undefined) groups.set(one, [words]);
   }
   return [...new Set([word, ...(groups.get(word) ?? []).flat()])];
 }
