@@ -174,3 +174,12 @@ test.each([
     ['v', value],
   ]);
 });
+
+test('the metadata filters of LangChain.js need no escapes', () => {
+  const harness = new IndexHarness('SCHEMA metadata.kind TAG metadata.page-count NUMERIC');
+  for (const [n, kind] of ['a', 'b', 'c'].entries())
+    harness.put(kind, { 'metadata.kind': kind, 'metadata.page-count': n });
+  expect(harness.keys('@metadata.kind:({a}|{c})')).toEqual(['a', 'c']);
+  expect(harness.keys('@metadata.kind:{b|c} @metadata.page-count:[-inf 1]')).toEqual(['b']);
+  expect(() => harness.keys('@metadata.other:{a}')).toThrow(/Unknown field/);
+});

@@ -8,6 +8,8 @@ import { Scanner } from '#engine/search/text/scanner.ts';
 const MAX_QUERY_BYTES = 256 * 1024;
 const MAX_TERMS = 8192;
 const NAME = new RegExp(WORD_PATTERN, 'y');
+/** LangChain.js does not escape the punctuation in names such as `metadata.kind`. */
+const PUNCTUATED_NAME = /\w+[.-][\w.-]*(?=:)/y;
 const PARAMETER = /\$(\w+)/y;
 const VALUE = /[^\t\n\r ,;=()[\]{}|]+/y;
 
@@ -52,7 +54,7 @@ export class QueryScanner extends Scanner {
   }
 
   field(): Field {
-    return findField(this.#schema, this.name());
+    return findField(this.#schema, this.match(PUNCTUATED_NAME)?.[0] ?? this.name());
   }
 
   /** Consumes `$name` and returns the parameter's value, or returns null if no parameter is next. */

@@ -70,8 +70,17 @@ function checkPatternLength(scanner: QueryScanner, text: string): void {
     throw scanner.error(`pattern exceeds ${MAX_PATTERN_BYTES} bytes`);
 }
 
-/** Parses `{tag | tag …}`. */
+/** Parses a list of tags, or `({a} | {b} …)`, which LangChain.js sends. */
 export function parseTags(scanner: QueryScanner, field: TagField): QueryNode {
+  if (!scanner.accept('(')) return parseTagList(scanner, field);
+  const lists = [parseTagList(scanner, field)];
+  while (scanner.accept('|')) lists.push(parseTagList(scanner, field));
+  scanner.expect(')');
+  return combine('or', lists);
+}
+
+/** Parses `{tag | tag …}`. */
+function parseTagList(scanner: QueryScanner, field: TagField): QueryNode {
   const tags: string[] = [];
   const children: QueryNode[] = [];
   scanner.expect('{');
