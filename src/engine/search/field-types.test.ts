@@ -164,3 +164,15 @@ test('expressions and sorting read JSON numbers and Booleans as numbers', () => 
   expect(rows('LOAD 3 $.isTen AS x FILTER @x')).toEqual(['x', '1']);
   expect(rows('LOAD 3 $.pi AS x LIMIT 0 1')).toEqual(['x', String(Math.PI)]);
 });
+
+test('HIGHLIGHT marks a word inside Chinese text', () => {
+  const bytes = (text: string) => Buffer.from(text).toString('latin1');
+  const harness = new IndexHarness('LANGUAGE_FIELD language SCHEMA body TEXT');
+  harness.put('a', { body: bytes('Redis支持同步。数据可以同步'), language: 'chinese' });
+  expect(harness.search(bytes('数据|redis'), 'HIGHLIGHT')[2]).toEqual([
+    'body',
+    bytes('<b>Redis</b>支持同步。<b>数据</b>可以同步'),
+    'language',
+    'chinese',
+  ]);
+});

@@ -74,7 +74,7 @@ export class Analyzer {
   /** Analyzes the open document. Returns null if the index's filter excludes it. Throws {@link IndexingError}. */
   analyze(reader: DocumentReader, key: () => string): AnalyzedDocument | null {
     if (this.#filter?.accepts(reader, key) === false) return null;
-    this.#language = this.#languageOf(reader);
+    this.#language = this.languageOf(reader);
     const document = this.empty();
     let termCount = 0;
     this.#bytesLeft = MAX_INDEXED_BYTES;
@@ -131,7 +131,7 @@ export class Analyzer {
   }
 
   /** As in RediSearch, a document with an unknown language has that of the index. */
-  #languageOf(reader: DocumentReader): Language {
+  languageOf(reader: DocumentReader): Language {
     const { language, languageField } = this.#schema;
     const name = loadSetting(reader, languageField)?.toUpperCase();
     return name === undefined ? language : (LANGUAGES.find((one) => one.name === name) ?? language);

@@ -5,6 +5,7 @@ import { type DocumentReader, loadSetting } from '#engine/search/documents/docum
 import { BYTES_PER_UNIT } from '#engine/search/limits.ts';
 import type { Query, VectorClause } from '#engine/search/query/query.ts';
 import type { Field, IndexSchema } from '#engine/search/schema/schema.ts';
+import type { Language } from '#engine/search/text/languages.ts';
 import { parseNumber } from '#engine/search/text/numbers.ts';
 import type { Matcher } from './matcher.ts';
 import type { QueryContext } from './query-context.ts';
@@ -70,6 +71,10 @@ export class Match implements ScoredDocument {
   payload(): string | null {
     const { payloadField } = this.#context.contents.schema;
     return payloadField === null ? null : this.#read((reader) => loadSetting(reader, payloadField));
+  }
+
+  language(): Language {
+    return this.#read((reader) => this.#context.contents.analyzer.languageOf(reader));
   }
 
   weightedLength(): number {

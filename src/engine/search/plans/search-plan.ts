@@ -155,14 +155,17 @@ export class SearchPlan implements Plan<Hit> {
   #loadFields(match: Match, fields: Cell[], { memory: shared, budget }: Budgets): void {
     const { returned, returnsAllMatches, excerpts } = this.options;
     const memory = new MemoryBudget(shared.leftBytes);
+    // The document cannot be read again while its fields are visited.
+    const language = excerpts.isEmpty ? null : match.language();
     const add = (name: string, identifier: string | null, stored: Cell): void => {
       if (stored === null) return;
       const field = identifier === null ? undefined : excerpts.fieldWith(identifier);
       let value = stored instanceof Uint8Array ? copyOf(stored) : stored;
-      if (field !== undefined && stored instanceof Uint8Array)
+      if (field !== undefined && language !== null && stored instanceof Uint8Array)
         value = excerpts.apply(
           field,
           latin1(stored),
+          language,
           (word) => match.matchesWord(field, word),
           budget,
         );

@@ -6,6 +6,7 @@ import { withoutAtSign } from '#engine/search/query/projections.ts';
 import { findField, requireType } from '#engine/search/query/query-scanner.ts';
 import type { Field, IndexSchema } from '#engine/search/schema/schema.ts';
 import { lowerCase, WORD_PATTERN, withoutEscapes } from '#engine/search/text/analysis.ts';
+import type { Language } from '#engine/search/text/languages.ts';
 
 const WORDS = new RegExp(WORD_PATTERN, 'g');
 const MAX_MARK_BYTES = 256;
@@ -40,6 +41,10 @@ export class ExcerptOptions {
   readonly #highlights = new Map<Field, Highlight>();
   readonly #summaries = new Map<Field, Summary>();
 
+  get isEmpty(): boolean {
+    return this.#highlights.size + this.#summaries.size === 0;
+  }
+
   /** Returns false if the next option is neither HIGHLIGHT nor SUMMARIZE. */
   read(reader: ArgumentReader, schema: IndexSchema): boolean {
     if (reader.accept('HIGHLIGHT')) {
@@ -65,7 +70,7 @@ export class ExcerptOptions {
 
   /** Returns the field that an option changes and that has this name in the hash. */
   fieldWith(identifier: string): Field | undefined {
-    if (this.#highlights.size + this.#summaries.size === 0) return undefined;
+    if (this.isEmpty) return undefined;
     return [...this.#highlights.keys(), ...this.#summaries.keys()].find(
       (field) => field.identifier === identifier,
     );
@@ -75,13 +80,14 @@ export class ExcerptOptions {
   apply(
     field: Field,
     value: string,
+    language: Language,
     matches: (word: string) => boolean,
     budget: StepBudget,
   ): string {
     const highlight = this.#highlights.get(field) ?? { open: '', close: '' };
     const summary = this.#summaries.get(field);
     const words: Word[] = [];
-    for (const { 0: word, index } of value.matchAll(WORDS)) {
+    for (const [word, index] of locatedWords(value, language)) {
       budget.chargeBounded(1);
       words.push({
         start: index,
@@ -97,6 +103,22 @@ export class ExcerptOptions {
       ),
     );
     return parts.map((part) => part + summary.separator).join('');
+  }
+}
+
+/** Yields each word as it is written, with its offset. */
+function* locatedWords(
+  value: string,
+  { segment }: Language,
+): Generator<[string, number], void, void> {
+  for (const { 0: run, index } of value.matchAll(WORDS)) {
+    let end = 0;
+    for (const word of segment?.(run) ?? [run]) {
+      const start = run.indexOf(word, end);
+      if (start < 0) continue;
+      end = start + word.length;
+      yield [word, index + start];
+    }
   }
 }
 
