@@ -30,6 +30,8 @@ export const MAX_CHUNKS = 2048;
 /** address >>> PAGE_SHIFT is the number of the page. */
 export const PAGE_SHIFT = 13;
 const PAGES_PER_CHUNK = 256;
+/** The size of a small first chunk. The kernel backs a buffer of 2 MiB or more with huge pages. */
+const SMALL_CHUNK_BYTES = 30 << 16;
 
 /** Kinds of slabs: 64 KiB, 1 MiB, 16 MiB. */
 export const SLAB_BYTES: readonly number[] = [1 << 16, 1 << 20, 1 << 24];
@@ -78,6 +80,7 @@ export class ArenaChunks {
 
   readonly #firstChunk: number;
   readonly #endChunk: number;
+  readonly #startsSmall: boolean;
   readonly #use = new Int8Array(MAX_CHUNKS).fill(NOT_HELD);
   readonly #usedSlabs = new Int32Array(MAX_CHUNKS);
   /** For each chunk, the first page of its first free slab. That page's descriptor links to the next free slab. */
@@ -93,10 +96,11 @@ export class ArenaChunks {
   readonly #released: ArrayBuffer[] = [];
   readonly #supply = new ChunkSupply(CHUNK_BYTES);
 
-  constructor(firstChunk: number, endChunk: number) {
+  constructor(firstChunk: number, endChunk: number, startsSmall: boolean) {
     invariant(firstChunk >= 1 && endChunk <= MAX_CHUNKS, 'chunk numbers must be from 1 to 2047');
     this.#firstChunk = firstChunk;
     this.#endChunk = endChunk;
+    this.#startsSmall = startsSmall;
     this.chunksLeft = endChunk - firstChunk;
   }
 
@@ -165,9 +169,9 @@ export class ArenaChunks {
     this.#usedSlabs[chunk]--;
     this.#freeSlabs[kind]++;
     if (this.#usedSlabs[chunk] > 0) return;
-    this.#freeSlabs[kind] -= PAGES_PER_CHUNK >> SLAB_PAGES_SHIFT[kind];
+    this.#freeSlabs[kind] -= this.#slabsIn(chunk, kind);
     if (this.#source[kind] === chunk) this.#source[kind] = 0;
-    if (this.#spare === 0) {
+    if (this.#spare === 0 && this.bytes[chunk].length === CHUNK_BYTES) {
       this.#spare = chunk;
       this.#use[chunk] = SPARE;
     } else {
@@ -178,8 +182,7 @@ export class ArenaChunks {
   /** Whether the slab is in a chunk that is at most `eighths` full, and the next slab would come from another chunk. */
   isSparse(page: number, kind: number, eighths: number): boolean {
     const chunk = page >>> (CHUNK_SHIFT - PAGE_SHIFT);
-    if (this.#usedSlabs[chunk] * 8 > (PAGES_PER_CHUNK >> SLAB_PAGES_SHIFT[kind]) * eighths)
-      return false;
+    if (this.#usedSlabs[chunk] * 8 > this.#slabsIn(chunk, kind) * eighths) return false;
     const source = this.#sourceOf(kind);
     return source !== 0 && source !== chunk;
   }
@@ -220,6 +223,10 @@ export class ArenaChunks {
     this.slabs = new Int32Array(0);
   }
 
+  #slabsIn(chunk: number, kind: number): number {
+    return this.bytes[chunk].length >> (16 + SLAB_PAGES_SHIFT[kind]);
+  }
+
   #setClass(page: number, kind: number, sizeClass: number): void {
     const { slabs } = this;
     const end = page + (1 << SLAB_PAGES_SHIFT[kind]);
@@ -250,17 +257,19 @@ export class ArenaChunks {
     let chunk = this.#spare;
     // A buffer that was used before counts as resident.
     const isReused = chunk !== 0 || this.#released.length > 0;
-    if (chunk === 0) chunk = this.#allocChunk(CHUNK_BYTES);
+    const isSmall = this.#startsSmall && kind === 0 && !isReused && !this.#use.includes(0);
+    if (chunk === 0) chunk = this.#allocChunk(isSmall ? SMALL_CHUNK_BYTES : CHUNK_BYTES);
     else this.#spare = 0;
     this.#use[chunk] = kind;
     this.#usedSlabs[chunk] = 0;
     if (isReused) this.#addTouched(chunk, CHUNK_BYTES - this.#touchedBytes[chunk]);
-    this.#freeSlabs[kind] += PAGES_PER_CHUNK >> SLAB_PAGES_SHIFT[kind];
+    const count = this.#slabsIn(chunk, kind);
+    this.#freeSlabs[kind] += count;
     const { slabs } = this;
     const step = 1 << SLAB_PAGES_SHIFT[kind];
     const first = chunk << (CHUNK_SHIFT - PAGE_SHIFT);
     let next = 0;
-    for (let page = first + PAGES_PER_CHUNK - step; page >= first; page -= step) {
+    for (let page = first + (count - 1) * step; page >= first; page -= step) {
       slabs[(page << 3) + NEXT_SLAB] = next;
       slabs[(page << 3) + TOUCHED] = isReused ? SLAB_BYTES[kind] : 0;
       next = page;
@@ -312,7 +321,7 @@ export class ArenaChunks {
     const { buffer } = this.bytes[chunk];
     this.reservedBytes -= buffer.byteLength;
     this.#addTouched(chunk, -this.#touchedBytes[chunk]);
-    if (this.#use[chunk] === ONE_BLOCK) buffer.transfer(0);
+    if (this.#use[chunk] === ONE_BLOCK || buffer.byteLength < CHUNK_BYTES) buffer.transfer(0);
     else this.#released.push(buffer);
     this.bytes[chunk] = NO_BYTES;
     this.words[chunk] = NO_WORDS;

@@ -95,9 +95,10 @@ export class Arena {
   /**
    * @param firstChunk the first chunk number to use.
    * @param endChunk the chunk number after the last one to use.
+   * @param startsSmall whether the first chunk is too small for a huge page, for arenas that may stay nearly empty.
    */
-  constructor(firstChunk = 1, endChunk = MAX_CHUNKS) {
-    this.#chunks = new ArenaChunks(firstChunk, endChunk);
+  constructor(firstChunk = 1, endChunk = MAX_CHUNKS, startsSmall = false) {
+    this.#chunks = new ArenaChunks(firstChunk, endChunk, startsSmall);
     this.bytes = this.#chunks.bytes;
     this.words = this.#chunks.words;
     this.floats = this.#chunks.floats;

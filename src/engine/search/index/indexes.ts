@@ -1,5 +1,6 @@
 /** Holds the search indexes of one data member and passes key changes to them. They cover logical database 0. */
 import type { ByteRange } from '#base/byte-range.ts';
+import { MAX_CHUNKS } from '#storage/data/arena-chunks.ts';
 import { Arena } from '#storage/data/arena.ts';
 import { fitsBackfill } from '#storage/keyspace/index-catalog.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
@@ -20,7 +21,7 @@ export class Indexes implements KeyObserver {
     keyspace: Keyspace,
     vectors: VectorStore,
     limits: SearchLimits,
-    createArena = (): Arena => new Arena(),
+    createArena = (): Arena => new Arena(1, MAX_CHUNKS, true),
   ) {
     this.#environment = { keyspace, vectors, limits, createArena, retiredArenas: [] };
   }

@@ -40,7 +40,7 @@ export class IndexHarness extends Driver {
     this.keyspace,
     this.vectors,
     this.limits,
-    () => new Arena(1, 1 + this.arenaChunks),
+    () => new Arena(1, 1 + this.arenaChunks, true),
   );
   readonly schema: IndexSchema;
   protocol: 2 | 3 = 2;
