@@ -39,6 +39,14 @@ function shapeOf(header: string): string {
   return header.slice(8, 20) + header.slice(20).replace(/(.{16}).{8}(.{29})/gs, '$1$2');
 }
 
+/**
+ * Returns the header without each layer's bits per item. No lookup uses that number, and its last bit depends on the
+ * logarithm function of the server that created the layer.
+ */
+function comparablePartOf(header: string): string {
+  return header.slice(0, 20) + header.slice(20).replace(/(.{32}).{8}(.{13})/gs, '$1$2');
+}
+
 /** Returns the size of the filter's DUMP payload. MEMORY USAGE on Holdfast omits the pages without a set bit. */
 export async function fullBytesOf(key: KeyAccess): Promise<number> {
   const info = await orNull(key<string[]>('BF.INFO'));
@@ -52,7 +60,8 @@ export const BLOOM_FILTER: ValueType = {
   isAlwaysStaged: true,
   async difference(transfer) {
     const [[, a], [, b]] = await readBoth(transfer, (key) => scan(key, 0));
-    if (a !== b) return 'the size or the item count of the filter differs';
+    if (comparablePartOf(a) !== comparablePartOf(b))
+      return 'the size or the item count of the filter differs';
     const mismatch = await firstMismatch<string>(transfer, contents);
     return mismatch && describeMismatch(`byte ${mismatch.index} of the filter`, mismatch);
   },
