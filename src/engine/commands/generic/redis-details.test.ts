@@ -1,6 +1,7 @@
 /** Tests details that tools for Redis observe. The expected encodings are those of Redis 7.2. */
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
+import { engineOf } from '#engine/commands/server/version.ts';
 import { TestHost } from '#node/session/testing/host.ts';
 
 const LARGE = 'x'.repeat(8192);
@@ -45,6 +46,27 @@ test('DUMP and RESTORE keep the idle times of consumers', () => {
   client.send('RESTORE', 'copy', 0, fromLatin1(dump.slice(dump.indexOf('\n') + 1, -2)));
   expect(client.send('XINFO', 'CONSUMERS', 'copy', 'g')).toBe(before);
 });
+
+test.each([
+  ['7.4', [9, 7]],
+  ['8.0', [2, 0]],
+] as const)(
+  'engine version %s reports the lags %j after unread entries are trimmed',
+  (version, lags) => {
+    const host = new TestHost();
+    host.engine = engineOf('redis', version);
+    const client = host.connect();
+    const lag = (): number =>
+      Number(/lag\r\n:(\d+)/.exec(client.send('XINFO', 'GROUPS', 's'))?.[1]);
+    client.send('XGROUP', 'CREATE', 's', 'g', '$', 'MKSTREAM');
+    for (let id = 1; id <= 10; id++) client.send('XADD', 's', id, 'f', 'v');
+    client.send('XREADGROUP', 'GROUP', 'g', 'c', 'COUNT', 1, 'STREAMS', 's', '>');
+    client.send('XTRIM', 's', 'MAXLEN', 2);
+    const before = lag();
+    client.send('XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', 's', '>');
+    expect([before, lag()]).toEqual(lags);
+  },
+);
 
 test('large values and flushed keys are counted once each while they are freed in steps', () => {
   const host = new TestHost();

@@ -2,6 +2,7 @@
  * Helpers for consumer group commands: find or create a consumer, and limit how many pending entries one command
  * changes.
  */
+import { isAtLeast } from '#base/engine-version.ts';
 import { MAX_DELIVERY_COUNT } from '#storage/data/stream/delivery.ts';
 import { raise } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
@@ -23,6 +24,11 @@ export function useConsumer(context: CommandContext, keyAt: number, nameAt: numb
   } else {
     groups.sawConsumer(nowMs);
   }
+}
+
+/** True if entries that were trimmed before a group read them count as read, and not as lag. */
+export function countsTrimmed({ node }: CommandContext): boolean {
+  return isAtLeast(node.engine.version, '8.0');
 }
 
 /** Returns the delivery count after one more delivery. */

@@ -13,7 +13,7 @@ import {
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { HIGHEST, StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { incremented, maxPendingChanges, useConsumer } from './consumers.ts';
+import { countsTrimmed, incremented, maxPendingChanges, useConsumer } from './consumers.ts';
 import { isCharacter, readId, replyId } from './id-argument.ts';
 import { type ReadForm, ReadOptions } from './read-options.ts';
 import { findGroup, findStream, replyEntry, replyFromHere } from './replies.ts';
@@ -148,11 +148,13 @@ export class StreamReader implements BlockedCommand {
     return true;
   }
 
-  #deliver({ args, keyspace }: CommandContext, i: number, count: number): void {
+  #deliver(context: CommandContext, i: number, count: number): void {
+    const { args, keyspace } = context;
+    const { streamGroups: groups, nowMs } = keyspace;
     const keyAt = this.options.keysAt + i;
     const [start, end] = [args.start(keyAt), args.end(keyAt)];
     const { acknowledged } = this.options;
-    keyspace.streamGroups.deliver(args.bytes, start, end, count, acknowledged, keyspace.nowMs);
+    groups.deliver(args.bytes, start, end, count, acknowledged, nowMs, countsTrimmed(context));
   }
 
   /** Redelivers the consumer's pending entries after `from`. */

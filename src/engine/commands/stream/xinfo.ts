@@ -5,7 +5,7 @@ import { helpOf } from '#engine/commands/help.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { HIGHEST, LOWEST } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { replyOwner } from './consumers.ts';
+import { countsTrimmed, replyOwner } from './consumers.ts';
 import { replyId } from './id-argument.ts';
 import { findGroup, findStream, replyEntries, replyEntry } from './replies.ts';
 
@@ -113,7 +113,8 @@ function replyAll(context: CommandContext, most: number): void {
 }
 
 /** Writes how far the current group has read. */
-function replyProgress({ keyspace, reply }: CommandContext): void {
+function replyProgress(context: CommandContext): void {
+  const { keyspace, reply } = context;
   const groups = keyspace.streamGroups;
   reply.bulkLatin1('last-delivered-id');
   replyId(reply, groups.lastDeliveredId);
@@ -121,8 +122,9 @@ function replyProgress({ keyspace, reply }: CommandContext): void {
   if (groups.entriesRead < 0) reply.null();
   else reply.integer(groups.entriesRead);
   reply.bulkLatin1('lag');
-  if (Number.isNaN(groups.lag)) reply.null();
-  else reply.integer(groups.lag);
+  const lag = groups.lag(countsTrimmed(context));
+  if (Number.isNaN(lag)) reply.null();
+  else reply.integer(lag);
 }
 
 /** Writes the first `count` pending entries of the current group or consumer. */

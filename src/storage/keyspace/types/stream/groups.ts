@@ -87,8 +87,8 @@ export class StreamGroups {
   }
 
   /** Number of entries that the group has not read yet; NaN if unknown. This moves the entry cursor. */
-  get lag(): number {
-    return lagOf(this.#stream);
+  lag(countsTrimmed: boolean): number {
+    return lagOf(this.#stream, countsTrimmed);
   }
 
   /** Pending entries of all consumers. */
@@ -309,6 +309,7 @@ export class StreamGroups {
    * become its pending entries, even if they are already pending, and the group advances past them. Read the entries
    * before this call.
    * @param acknowledged if true, they do not become pending (NOACK).
+   * @param countsTrimmed if true, entries that were trimmed before the group read them count as read.
    */
   deliver(
     key: Uint8Array,
@@ -317,8 +318,9 @@ export class StreamGroups {
     count: number,
     acknowledged: boolean,
     nowMs: number,
+    countsTrimmed = false,
   ): void {
-    const entriesRead = entriesReadAfter(this.#stream, count);
+    const entriesRead = entriesReadAfter(this.#stream, count, countsTrimmed);
     this.deliverNext(key, keyStart, keyEnd, count, acknowledged, nowMs, entriesRead);
   }
 

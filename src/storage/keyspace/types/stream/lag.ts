@@ -1,6 +1,9 @@
 /**
  * Computes a consumer group's lag and its count of read entries. The count is maintained incrementally as long as no
  * entry was deleted from the middle of the stream. After that it is known only at the ends of the stream, as in Redis.
+ *
+ * Redis 7.2 ignores entries that were trimmed before the group read them, so its lag stays too high from then on. With
+ * `countsTrimmed`, such entries count as read, as in Redis 8.
  */
 import { LOWEST, StreamId } from '#storage/data/stream/id.ts';
 import type { Stream } from '#storage/data/stream/stream.ts';
@@ -11,10 +14,13 @@ const UNKNOWN = -1;
 const id = new StreamId();
 
 /** Returns how many entries the current group has not read yet, or NaN if unknown. XGROUP can make it negative. */
-export function lagOf(stream: Stream): number {
+export function lagOf(stream: Stream, countsTrimmed: boolean): number {
   const { groups, entriesAdded } = stream;
   if (entriesAdded === 0) return 0;
   const { lastDeliveredId, entriesRead } = groups;
+  if (countsTrimmed && precedesEntries(stream, lastDeliveredId)) {
+    return hasGapsFrom(stream, lastDeliveredId) ? Number.NaN : stream.length;
+  }
   if (entriesRead !== UNKNOWN && !hasGapsFrom(stream, lastDeliveredId)) {
     return entriesAdded - entriesRead;
   }
@@ -23,10 +29,11 @@ export function lagOf(stream: Stream): number {
 }
 
 /** Returns the current group's count of read entries after the next `count` entries are delivered. */
-export function entriesReadAfter(stream: Stream, count: number): number {
+export function entriesReadAfter(stream: Stream, count: number, countsTrimmed: boolean): number {
   const { groups, entries } = stream;
   let read = groups.entriesRead;
   id.copyFrom(groups.lastDeliveredId);
+  if (countsTrimmed && (precedesEntries(stream, id) || hasGapsFrom(stream, id))) read = UNKNOWN;
   id.increment();
   if (read !== UNKNOWN && !hasGapsFrom(stream, id)) return read + count;
   let more = entries.seek(id);
@@ -38,6 +45,11 @@ export function entriesReadAfter(stream: Stream, count: number): number {
     more = entries.next();
   }
   return read;
+}
+
+/** True if the stream has no entry with this ID or a lower one. */
+function precedesEntries({ entries }: Stream, last: StreamId): boolean {
+  return !entries.seek(LOWEST) || last.compare(entries.id) < 0;
 }
 
 /** True if XDEL has left a gap at this ID or a higher one. */
