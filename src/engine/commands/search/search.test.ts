@@ -107,6 +107,12 @@ test('a search in a transaction sees the writes before it', () => {
   expect(send('EXEC')).toBe('*2\r\n:1\r\n*1\r\n:2\r\n');
 });
 
+test('FT.INFO in a transaction counts the writes before it', () => {
+  const { send } = start();
+  for (const line of ['MULTI', 'HSET doc:2 n 2', 'FT.INFO docs']) send(line);
+  expect(send('EXEC')).toContain('+num_docs\r\n:2\r\n');
+});
+
 test('a flush drops the indexes only in standalone mode, and a rollback restores them', () => {
   const { send, host } = start();
   send('FLUSHALL');

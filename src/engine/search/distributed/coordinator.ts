@@ -91,6 +91,12 @@ export class Coordinator {
 
   /** Returns the statistics of each shard. */
   *statistics(job: Job, { id, name }: IndexDefinition): Task<IndexStatistics[]> {
+    if (job.isAtomic && isAll(this.#host.ownedSlots)) {
+      const local = yield* this.#guard.run(job, ALL_SLOTS, {
+        start: () => this.#indexes.statisticsOf(id),
+      });
+      if (local !== null) return [local.result];
+    }
     job.timeoutHint = 'a shard is unavailable';
     const payloads = yield* this.#fanOut(
       { kind: 'statistics', name, indexId: id },

@@ -1,9 +1,10 @@
 /** Keeps this member's indexes in agreement with the catalog in its keyspace. Nothing is allocated before the first. */
+import type { Steps } from '#base/steps.ts';
 import { NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
 import { Catalog, EMPTY_CATALOG, UNKNOWN_INDEX } from '#engine/search/catalog/catalog.ts';
 import { SearchError } from '#engine/search/errors.ts';
 import { Indexes } from '#engine/search/index/indexes.ts';
-import type { SearchIndex } from '#engine/search/index/search-index.ts';
+import type { IndexStatistics, SearchIndex } from '#engine/search/index/search-index.ts';
 import type { SearchHost } from './host.ts';
 
 export class LocalIndexes {
@@ -34,5 +35,13 @@ export class LocalIndexes {
     const index = this.all?.get(id);
     if (index === undefined) throw new SearchError(UNKNOWN_INDEX);
     return index;
+  }
+
+  /** Counts every acknowledged write, but reports the progress of a backfill without waiting for it. */
+  *statisticsOf(id: number): Steps<IndexStatistics> {
+    const index = this.require(id);
+    const { backfillScanned, backfillTotal } = index.statistics();
+    if (backfillScanned >= backfillTotal) yield* index.catchUp();
+    return index.statistics();
   }
 }

@@ -92,10 +92,8 @@ export class ShardOperations {
     if (definition?.id !== indexId) return null;
     const index = this.#indexes.require(indexId);
     if (kind === 'statistics') {
-      // Count every acknowledged write, but report the progress of a backfill without waiting for it.
-      const { backfillScanned, backfillTotal } = index.statistics();
-      if (backfillScanned >= backfillTotal) yield* index.catchUp();
-      return utf8(JSON.stringify([this.#host.memberId, index.statistics()]));
+      const statistics = yield* this.#indexes.statisticsOf(indexId);
+      return utf8(JSON.stringify([this.#host.memberId, statistics]));
     }
     if (kind !== 'deleteDocuments') {
       const request = parseRequest(args, definition.schema, catalog.dictionaries);
