@@ -176,3 +176,13 @@ test('HIGHLIGHT marks a word inside Chinese text', () => {
     'chinese',
   ]);
 });
+
+test('shapes, proximity and wildcards stop at the limit on the work for one document', () => {
+  const harness = new IndexHarness('SCHEMA body TEXT area GEOSHAPE FLAT');
+  const zigzag = Array.from({ length: 150 }, (_, i) => `${i} 0,${1000 - i} 0`).join();
+  const area = `POLYGON((${zigzag},500 9,0 0))`;
+  harness.put('a', { area, body: `${'foo '.repeat(10_000)}${'a'.repeat(100_000)}` });
+  for (const query of ['@area:[WITHIN $area]', '(foo foo) '.repeat(99), `w'*${'a'.repeat(999)}b'`])
+    expect(() => harness.keys(query, 'SLOP 0 PARAMS 2 area', area)).toThrow(/too much work/);
+  expect(harness.keys('foo foo', 'SLOP 0 INORDER')).toEqual(['a']);
+});

@@ -2,7 +2,13 @@
 import { distanceBetween, toDegrees } from '#engine/geo/distance.ts';
 import { MAX_LONGITUDE } from '#engine/geo/position-score.ts';
 import { cellOf, centerOf } from '#engine/search/geo/points.ts';
-import { intersects, isWithin, parseShape, type Shape } from '#engine/search/geo/shapes.ts';
+import {
+  type ChargePairs,
+  intersects,
+  isWithin,
+  parseShape,
+  type Shape,
+} from '#engine/search/geo/shapes.ts';
 import { BYTES_PER_UNIT } from '#engine/search/limits.ts';
 import type { Bound, RadiusNode, ShapeNode } from '#engine/search/query/query.ts';
 import type { Matcher } from './matcher.ts';
@@ -39,14 +45,14 @@ export function radiusMatcher(
 interface Relation {
   /** The bounds of a matching shape's lowest x coordinate. */
   lowestX(given: Shape): readonly [min: number, max: number];
-  holds(stored: Shape, given: Shape): boolean;
+  holds(stored: Shape, given: Shape, charge: ChargePairs): boolean;
 }
 
 const RELATIONS: Readonly<Record<ShapeNode['relation'], Relation>> = {
   WITHIN: { lowestX: ({ minX, maxX }) => [minX, maxX], holds: isWithin },
   CONTAINS: {
     lowestX: ({ minX }) => [-Infinity, minX],
-    holds: (stored, given) => isWithin(given, stored),
+    holds: (stored, given, charge) => isWithin(given, stored, charge),
   },
   INTERSECTS: { lowestX: ({ maxX }) => [-Infinity, maxX], holds: intersects },
   DISJOINT: {
@@ -63,12 +69,13 @@ export function shapeMatcher(
   const { contents, budget } = context;
   const [min, max] = RELATIONS[relation].lowestX(shape).map(inclusive);
   const candidates = numericMatcher(context, { field, min, max });
+  const charge: ChargePairs = (pairs) => budget.chargeBounded(pairs * VERTEX_PAIR_UNITS);
   const holdsFor = (text: string): boolean => {
     budget.chargeBounded(8 + (4 * text.length) / BYTES_PER_UNIT);
     const stored = parseShape(text);
     if (stored === null) return false;
-    budget.chargeBounded(stored.vertices.length * shape.vertices.length * VERTEX_PAIR_UNITS);
-    return RELATIONS[relation].holds(stored, shape);
+    charge(stored.vertices.length * shape.vertices.length);
+    return RELATIONS[relation].holds(stored, shape, charge);
   };
   return {
     ...candidates,

@@ -5,6 +5,9 @@ import type { Matcher } from './matcher.ts';
 import type { QueryContext } from './query-context.ts';
 import { WordTest, wordsIn } from './word-tests.ts';
 
+/** The work units of collecting one position of a word. */
+const POSITION_UNITS = 0.25;
+
 /** @param intersection matches the node's operands at any distance. */
 export function nearMatcher(context: QueryContext, node: NearNode, intersection: Matcher): Matcher {
   const { budget } = context;
@@ -12,13 +15,17 @@ export function nearMatcher(context: QueryContext, node: NearNode, intersection:
   if (tests.length < 2) return intersection;
   const isNear = (doc: number): boolean => {
     const words = wordsIn(context, doc);
-    const lists = tests.map((test) =>
-      words
+    const length = words.reduce((sum, { positions }) => sum + positions.length, 0);
+    budget.chargeBounded(length * POSITION_UNITS);
+    const lists = tests.map((test) => {
+      const list = words
         .flatMap(({ field, text, positions }) =>
           test.accepts(field, text, budget) ? positions : [],
         )
-        .sort((a, b) => a - b),
-    );
+        .sort((a, b) => a - b);
+      budget.chargeBounded(list.length * POSITION_UNITS);
+      return list;
+    });
     // An optional operand may have no position.
     return hasWindow(
       lists.filter(({ length }) => length > 0),

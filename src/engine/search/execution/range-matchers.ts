@@ -131,11 +131,12 @@ function* gather<Value extends TermValue>(
     const { version } = dictionary;
     const term = dictionary.at(--end);
     const value = range.read(term);
+    context.budget.chargeBounded(range.cost(value));
     if (range.accepts(value)) {
       if (terms.count(term) === 1) candidates.add(terms.docAt(term, 0));
       else yield* new TermLookup(context, dictionary.number, value).gather(candidates);
     }
-    if (context.budget.spend(1 + range.cost(value))) yield;
+    if (context.budget.spend(1)) yield;
     if (dictionary.version === version) continue;
     start = range.startRank();
     end = dictionary.countBelow(value, false);

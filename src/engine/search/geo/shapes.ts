@@ -12,6 +12,9 @@ export interface Shape {
   readonly maxX: number;
 }
 
+/** Accounts for comparisons beyond one for each pair of vertices. Throws if there are too many. */
+export type ChargePairs = (pairs: number) => void;
+
 export const MAX_VERTICES = 4096;
 const MAX_SHAPE_BYTES = 64 * MAX_VERTICES;
 /** A point is on an edge if its distance is below this fraction of the coordinates, which allows for rounding. */
@@ -63,10 +66,16 @@ function pointAt([[x1, y1], [x2, y2]]: Edge, fraction: number): Point {
 }
 
 function isOn(edge: Edge, point: Point): boolean {
+  const from = edge[0];
+  const to = edge[1];
+  const margin =
+    (Math.abs(from[0]) + Math.abs(from[1]) + Math.abs(to[0]) + Math.abs(to[1])) * TOLERANCE;
+  for (let axis = 0; axis < 2; axis++) {
+    if (point[axis] < Math.min(from[axis], to[axis]) - margin) return false;
+    if (point[axis] > Math.max(from[axis], to[axis]) + margin) return false;
+  }
   const [x, y] = pointAt(edge, fractionAlong(edge, point));
-  const [[x1, y1], [x2, y2]] = edge;
-  const scale = Math.abs(x1) + Math.abs(y1) + Math.abs(x2) + Math.abs(y2);
-  return Math.abs(x - point[0]) + Math.abs(y - point[1]) <= scale * TOLERANCE;
+  return Math.abs(x - point[0]) + Math.abs(y - point[1]) <= margin;
 }
 
 /** Returns the x coordinates at which a horizontal line crosses the edges. */
@@ -100,10 +109,13 @@ function edgesCross(a: Shape, b: Shape): boolean {
 }
 
 /** Splits the edges at the vertices of `other` that lie on them, and returns the middle of each piece. */
-function middlesOf({ edges }: Shape, other: Shape): Point[] {
+function middlesOf({ edges }: Shape, other: Shape, charge: ChargePairs): Point[] {
   return edges.flatMap((edge) => {
     const touching = other.vertices.filter((vertex) => isOn(edge, vertex));
-    const cuts = [0, ...touching.map((vertex) => fractionAlong(edge, vertex)), 1].sort(
+    // Each further piece is compared with all of `other`. Overlapping edges can have very many.
+    const inner = touching.filter((vertex) => !edge.some((end) => areEqual(end, vertex)));
+    charge(inner.length * other.vertices.length);
+    const cuts = [0, ...inner.map((vertex) => fractionAlong(edge, vertex)), 1].sort(
       (a, b) => a - b,
     );
     return cuts.slice(1).map((cut, i) => pointAt(edge, (cuts[i] + cut) / 2));
@@ -127,12 +139,12 @@ export function intersects(a: Shape, b: Shape): boolean {
 }
 
 /** `inner` may touch the boundary of `outer`, but a point on that boundary is not within it. */
-export function isWithin(inner: Shape, outer: Shape): boolean {
+export function isWithin(inner: Shape, outer: Shape, charge: ChargePairs): boolean {
   return (
     locate(interiorPointOf(inner), outer) === 'inside' &&
     !edgesCross(inner, outer) &&
-    middlesOf(inner, outer).every((point) => locate(point, outer) !== 'outside') &&
+    middlesOf(inner, outer, charge).every((point) => locate(point, outer) !== 'outside') &&
     (inner.edges.length === 0 ||
-      middlesOf(outer, inner).every((point) => locate(point, inner) !== 'inside'))
+      middlesOf(outer, inner, charge).every((point) => locate(point, inner) !== 'inside'))
   );
 }
