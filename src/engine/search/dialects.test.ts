@@ -183,3 +183,10 @@ test('the metadata filters of LangChain.js need no escapes', () => {
   expect(harness.keys('@metadata.kind:{b|c} @metadata.page-count:[-inf 1]')).toEqual(['b']);
   expect(() => harness.keys('@metadata.other:{a}')).toThrow(/Unknown field/);
 });
+
+test.each([1, 2])('SLOP counts each word before a pattern in dialect %i', (dialect) => {
+  const harness = new IndexHarness('SCHEMA body TEXT');
+  harness.put('near', { body: 'red big house' });
+  harness.put('far', { body: 'red big x y red house' });
+  expect(harness.keys('red big hou*', `SLOP 0 DIALECT ${dialect}`)).toEqual(['near']);
+});

@@ -77,6 +77,8 @@ class QueryParser {
   readonly #options: QueryOptions;
   readonly #textOptions: TextOptions;
   readonly #vectorClauses: VectorClause[] = [];
+  /** The words of the groups that dialect 1 forms without parentheses or a field name. */
+  readonly #wordLists = new Map<QueryNode | null, readonly (QueryNode | null)[]>();
   #isInSingleQuotes = false;
 
   constructor(scanner: QueryScanner, options: QueryOptions, textOptions: TextOptions) {
@@ -118,7 +120,8 @@ class QueryParser {
     while (this.#hasOperand())
       children.push(this.#options.dialect === 1 ? this.#tightUnion(fields) : this.#unary(fields));
     if (children.length === 0) throw this.#scanner.error('expected a term');
-    return this.#intersect(children);
+    // Proximity applies to each word of such a group, as in dialect 2.
+    return this.#intersect(children.flatMap((child) => this.#wordLists.get(child) ?? [child]));
   }
 
   /** A single operand keeps its own proximity. */
@@ -190,7 +193,9 @@ class QueryParser {
     if (!isList) return this.#intersect(children);
     while (this.#hasOperand() && continues())
       children.push(parseText(scanner, fields, this.#textOptions));
-    return this.#intersect(children);
+    const list = this.#intersect(children);
+    if (list?.kind === 'near') this.#wordLists.set(list, children);
+    return list;
   }
 
   /** Redis OM groups the words for a field with single quotes. */
@@ -228,6 +233,7 @@ class QueryParser {
     if (scanner.sees('{')) requireType(first, 'TAG');
     if (scanner.sees('[')) requireType(first, 'NUMERIC');
     const node = this.#unary([...fields]);
+    this.#wordLists.delete(node);
     this.#requireEndOf('a TEXT field', '@-~');
     return node;
   }
