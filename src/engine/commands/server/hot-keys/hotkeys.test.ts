@@ -71,6 +71,13 @@ test('the keys of a command share its time, in transactions too', () => {
   ]);
 });
 
+test('the keys of a script are ranked, but a CLUSTERSCAN cursor is not', () => {
+  const [, client] = started('1 NET');
+  client.send('CLUSTERSCAN', '0-{a}-0');
+  client.send('EVALSHA', '0'.repeat(40), 1, 'declared');
+  expect(names(client)).toEqual(['declared']);
+});
+
 test('a user sees only the keys that it may read', () => {
   const long = 'x'.repeat(MAX_NAME_BYTES);
   const accessString = '~app:* %W~drop:* ~*x (%R~shared:*) +@all';

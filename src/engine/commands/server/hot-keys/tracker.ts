@@ -78,7 +78,8 @@ export class Collection {
     this.selected.add(timeNs, bytes);
     if (sampleRatio > 1 && this.#random.below(sampleRatio) !== 0) return;
     this.sampled.add(timeNs, bytes);
-    if (entry.isAboutChannels) return;
+    // Shard channels and CLUSTERSCAN cursors have a slot, but they are not keys.
+    if (!entry.looksUpKeys && !entry.callsOthers) return;
     for (let k = 0; k < keys.count; k++) {
       const at = keys.positions[k];
       this.byCpu?.add(args.bytes, args.start(at), args.end(at), Math.ceil(timeNs / keys.count));
