@@ -176,6 +176,8 @@ export const ERRORS = {
   streamLengthNegative: 'ERR The MAXLEN argument must be >= 0.',
   streamLimitNegative: 'ERR The LIMIT argument must be >= 0.',
   twoTrimmings: 'ERR syntax error, MAXLEN and MINID options at the same time are not compatible',
+  ambiguousTrim:
+    'ERR the source does not replicate a trim by MINID with DELREF or ACKED reliably; omit ~ and = on the source',
   limitWithoutTrimming:
     'ERR syntax error, LIMIT cannot be used without specifying a trimming strategy',
   limitWithoutApproximation: 'ERR syntax error, LIMIT cannot be used without the special ~ option',

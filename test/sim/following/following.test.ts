@@ -75,6 +75,16 @@ test('a replicated addition to a full Bloom filter is refused, and does not lose
   expect(target.call('BF.MEXISTS f a b')).toEqual([1, 0]);
 });
 
+test.each([
+  ['XTRIM x ACKED MINID = 2', /^UnitRefused.*omit ~ and =/],
+  ['XADD x DELREF MINID = 2 2 a b', /^UnitRefused.*omit ~ and =/],
+  ['XTRIM x DELREF MINID 2', /^OK/],
+  ['XTRIM x MINID = 2', /^OK/],
+  ['XTRIM x ACKED MAXLEN = 0', /^OK/],
+])('a trim stops following only if the source may have removed more: %s', (line, expected) => {
+  expect(new Target({ seed: 1 }).demote().apply(commands('XADD x 1 a b', line))).toMatch(expected);
+});
+
 test('expired keys and fields are hidden from clients and present for replicated changes', () => {
   const target = new Target({ seed: 2 }).demote();
   expect(target.apply(commands('SET n 1', 'PEXPIREAT n 5', 'HSETEX h PXAT 5 FIELDS 1 f 1'))).toBe(

@@ -66,7 +66,9 @@ export class Trimming {
       at = next;
     }
     if (entryId !== null && at < args.count && !entryId.read(context, at)) return -1;
-    const error = this.#findOptionError(entryId !== null);
+    const error = this.#isAmbiguous(context)
+      ? ERRORS.ambiguousTrim
+      : this.#findOptionError(entryId !== null);
     if (error === '') return at;
     reply.error(error);
     return -1;
@@ -182,6 +184,15 @@ export class Trimming {
     }
     this.by = by;
     return at + 1;
+  }
+
+  /**
+   * Returns true if a followed primary may have removed more entries than this command states. With DELREF or ACKED,
+   * Redis replaces `MINID ~` with `MINID =` and too low a threshold.
+   */
+  #isAmbiguous({ keyspace }: CommandContext): boolean {
+    if (!keyspace.isReplicating || this.by !== 'id' || !this.#isExplicitlyExact) return false;
+    return this.#policy === 'DELREF' || this.#policy === 'ACKED';
   }
 
   /** Returns the error for an invalid combination of options, or '' if there is none. */
