@@ -139,7 +139,7 @@ class Grouper implements Collector {
     }
   }
 
-  /** Yields the groups, by default in the order of their values. Only the next stage decides how many of them stay in memory. */
+  /** Yields the groups, by default in the order of their values. The next stage decides how many stay in memory. */
   *finish(): RowStream {
     this.#memory.releaseAll();
     const order = this.#stage.sortsGroups ? yield* this.#groups.sorted() : null;
