@@ -53,6 +53,8 @@ export const NEWER_WRITES = split(`
   XADD nx 1 f v; XADD nx 2 f v; XADD nx 3 f v; XGROUP CREATE nx g 0; XREADGROUP GROUP g c STREAMS nx >
   XACKDEL nx g ACKED IDS 1 1; XDELEX nx DELREF IDS 1 2
   XADD nt 1 f v; XGROUP CREATE nt g 0; XREADGROUP GROUP g c STREAMS nt >; XTRIM nt MAXLEN 0; INCREX ni BYINT 2 EX 9000
+  XADD nn 1 f v; XADD nn 2 f v; XGROUP CREATE nn g 0; XREADGROUP GROUP g c STREAMS nn >; XNACK nn g FAIL IDS 1 2
+  XACK nn g 1; XADD nn ACKED MAXLEN 1 3 f v
   MSET b1 holdfast b2 redis b3 valkey-server; BITOP DIFF bd b1 b2 b3; BITOP DIFF bd2 b3 b2 none; BITOP DIFF1 be b2 b1 b3
   BITOP DIFF1 be2 none b1; BITOP ANDOR bf b1 b2 b3; BITOP ANDOR bf2 b3 b2; BITOP ONE bg b1 b2 b3 none b1; BITOP ONE b1 b1 b2
   ZADD c1 7 x 8 y; SADD c2 x z; ZADD c3 5 x 6 y 9 z; ZUNIONSTORE cu 3 c1 c2 c3 WEIGHTS 2 3 5 AGGREGATE COUNT

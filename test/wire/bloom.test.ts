@@ -13,6 +13,7 @@ import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
 import type { Access, Report, Task } from '#protocol/backup/task.ts';
+import { blockOf } from '../docs/excerpts.ts';
 
 vi.setConfig({ testTimeout: 240_000 });
 
@@ -83,6 +84,17 @@ async function moreBatches(): Promise<void> {
   const before = batches.length;
   await expect.poll(() => batches.length, POLL).toBeGreaterThan(before + 20);
 }
+
+test('the commands of the manual', async () => {
+  const [cluster, client] = await start('manual', 'numShards: 1, numReplicasPerShard: 0');
+  const replies: unknown[] = [];
+  for (const line of blockOf('docs/reference/bloom-filters.md', 'BF.RESERVE').trim().split('\n')) {
+    const [name, ...args] = line.split(' ');
+    replies.push(await client.call(name, ...args));
+  }
+  expect(replies).toEqual(['OK', 1, 1]);
+  await cluster.stop();
+});
 
 test('no item is lost in a failover, a slot migration, a restore or a copy', async () => {
   const [cluster, client] = await start('source', 'numShards: 2, numReplicasPerShard: 1');
