@@ -112,7 +112,7 @@ test.each([
 test('the tab Top keys lists the largest keys on request', async () => {
   await tab.click('tab', 'Top keys');
   await tab.click('button', 'Find large keys');
-  await audit('Top keys', 'in a complete scan');
+  await audit('Top keys', /in a complete scan/);
   expect(await tab.find('region', 'Keys by memory').textContent()).toContain(MARKUP);
   expect(await tab.page.locator('main img').count()).toBe(0);
 });

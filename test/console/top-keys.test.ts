@@ -1,10 +1,10 @@
 /** Tests the key lists of `holdfast top` against a fake API server, whose port-forwards lead to test hosts. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { top } from '#cli/commands/top.ts';
-import { Kubernetes } from '#cli/testing/kubernetes.ts';
+import { CLUSTERS, Kubernetes } from '#cli/testing/kubernetes.ts';
 import { CommandIndex } from '#engine/commands/command-index.ts';
 import { admittedCommands } from '#engine/commands/table.ts';
 import { APP_USER, OPEN_USER, TestHost } from '#node/session/testing/host.ts';
@@ -22,6 +22,8 @@ function serveMembers(kubernetes: Kubernetes): void {
   kubernetes.server.onUpgrade((request, stream, head) => {
     const host = hosts.get(request.url) ?? new TestHost([OPEN_USER, APP_USER], commands);
     hosts.set(request.url, host);
+    // Commands take no time by the host's own clock.
+    vi.spyOn(host.clock, 'monotonicMs').mockImplementation(() => performance.now());
     const [client, application] = [host.connect(), host.connect()];
     const keys = [ESCAPING_KEY, 'secret'];
     for (const key of keys) application.send('SET', key, 'v'.repeat(1000));
@@ -40,7 +42,9 @@ test('top lists the hot and large keys that the user may read, with escaped name
   const kubernetes = new Kubernetes();
   await kubernetes.start();
   onTestFinished(() => kubernetes.stop());
-  kubernetes.putCluster({ spec: { tlsEnabled: false, aclName: 'staff' } });
+  const cluster = kubernetes.putCluster({ spec: { tlsEnabled: false } });
+  const spec = Object.assign({}, cluster.spec, { aclName: 'staff' });
+  kubernetes.server.put(CLUSTERS, { ...cluster, spec });
   kubernetes.metrics.set('shop-0001-001-0', 'holdfast_role{role="primary"} 1');
   serveMembers(kubernetes);
   const file = join(kubernetes.folder, 'password');
