@@ -6,6 +6,7 @@ import {
   checkName,
   ifMissing,
   isObjectName,
+  type ObjectSize,
   type Store,
   StoreError,
   type StoredObject,
@@ -25,11 +26,11 @@ export class BucketStore implements Store {
     this.location = bucket.location;
   }
 
-  async create(name: string, sizeBytes: number, content: AsyncIterable<Uint8Array>): Promise<void> {
+  async create(name: string, size: ObjectSize, content: AsyncIterable<Uint8Array>): Promise<void> {
     checkName(name);
     const writer = randomBytes(16).toString('hex');
     try {
-      await this.#bucket.write({ name, sizeBytes, content, writer });
+      await this.#bucket.write({ name, size, content, writer });
     } catch (error) {
       if (!(error instanceof StoreError)) throw error;
       // A request whose response was lost is retried, and may conflict with the object that it created.

@@ -1,7 +1,7 @@
 /** Defines the operations that each kind of object store provides to {@link BucketStore}. */
 import type { Readable } from 'node:stream';
 import type { Requests } from './requests.ts';
-import type { StoredObject } from './store.ts';
+import type { ObjectSize, StoredObject } from './store.ts';
 
 /**
  * The unit of uploads and downloads, and the limit for a single-request write. With the connection buffers, a backup
@@ -31,7 +31,7 @@ export interface Bucket {
 
 export interface Upload {
   readonly name: string;
-  readonly sizeBytes: number;
+  readonly size: ObjectSize;
   readonly content: AsyncIterable<Uint8Array>;
   /** A random ID in the object's metadata. It lets a writer whose response was lost recognize its own object. */
   readonly writer: string;
@@ -83,8 +83,14 @@ export class Prefix {
   }
 }
 
+/** Returns true if the object can be written with a single request. */
+export function isOnePiece(size: ObjectSize): size is number {
+  return typeof size === 'number' && size <= PIECE_BYTES;
+}
+
 /** Returns the size of the pieces of an upload, for a store that allows at most `maxPieces`. */
-export function pieceBytesFor(sizeBytes: number, maxPieces: number): number {
-  const mebibytes = Math.ceil(sizeBytes / maxPieces / (1 << 20));
+export function pieceBytesFor(size: ObjectSize, maxPieces: number): number {
+  const maxBytes = typeof size === 'number' ? size : 2 * size.estimatedBytes;
+  const mebibytes = Math.ceil(maxBytes / maxPieces / (1 << 20));
   return Math.max(PIECE_BYTES, mebibytes * (1 << 20));
 }

@@ -1,13 +1,13 @@
 /** Splits a stream into fixed-size chunks and sends a few of them concurrently, using bounded memory. */
-import { StoreError } from './store.ts';
+import { type ObjectSize, StoreError } from './store.ts';
 
 /**
  * Yields chunks of `pieceBytes`, each in a buffer from `nextBuffer`. The last one may be smaller, and empty content
- * yields none. Rejects if the content is not exactly `sizeBytes` long.
+ * yields none. Rejects if the content does not have an exact `size`.
  */
 export async function* cut(
   content: AsyncIterable<Uint8Array>,
-  sizeBytes: number,
+  size: ObjectSize,
   pieceBytes: number,
   nextBuffer: () => Promise<Buffer>,
 ): AsyncIterable<Buffer> {
@@ -16,7 +16,7 @@ export async function* cut(
   let filled = 0;
   for await (const chunk of content) {
     bytes += chunk.length;
-    if (bytes > sizeBytes) break;
+    if (typeof size === 'number' && bytes > size) break;
     for (let from = 0; from < chunk.length; ) {
       buffer ??= await nextBuffer();
       const part = chunk.subarray(from, from + pieceBytes - filled);
@@ -29,9 +29,9 @@ export async function* cut(
       filled = 0;
     }
   }
-  if (bytes !== sizeBytes) {
-    const came = bytes > sizeBytes ? `more than ${sizeBytes}` : String(bytes);
-    throw new StoreError('Failed', `received ${came} bytes for an object of ${sizeBytes} bytes`);
+  if (typeof size === 'number' && bytes !== size) {
+    const came = bytes > size ? `more than ${size}` : String(bytes);
+    throw new StoreError('Failed', `received ${came} bytes for an object of ${size} bytes`);
   }
   if (buffer !== null) yield buffer.subarray(0, filled);
 }
@@ -48,7 +48,7 @@ export async function gather(
 }
 
 export interface Sending {
-  readonly sizeBytes: number;
+  readonly size: ObjectSize;
   readonly pieceBytes: number;
   /** The number of buffers of `pieceBytes`, which bounds the memory usage. */
   readonly buffers: number;
@@ -59,7 +59,7 @@ export interface Sending {
 /** Sends `content` in chunks. If it rejects, no send is still in flight. */
 export async function sendInPieces(
   content: AsyncIterable<Uint8Array>,
-  { sizeBytes, pieceBytes, buffers, send }: Sending,
+  { size, pieceBytes, buffers, send }: Sending,
 ): Promise<void> {
   const inFlight: Promise<Buffer>[] = [];
   const aborting = new AbortController();
@@ -72,7 +72,7 @@ export async function sendInPieces(
   };
   let number = 0;
   try {
-    for await (const piece of cut(content, sizeBytes, pieceBytes, nextBuffer)) {
+    for await (const piece of cut(content, size, pieceBytes, nextBuffer)) {
       const sent = send(piece, number, aborting.signal).then(() => piece);
       // The promise is awaited later. Prevent an unhandled rejection until then.
       sent.catch(() => undefined);

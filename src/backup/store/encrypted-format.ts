@@ -37,7 +37,7 @@ const LAST = 1;
 const HEADER = 2;
 
 /** Returns the number of frames for this content size, including the last one. An empty object has one frame. */
-export function framesOf(sizeBytes: number): number {
+function framesOf(sizeBytes: number): number {
   return Math.max(1, Math.ceil(sizeBytes / FRAME_BYTES));
 }
 

@@ -7,7 +7,6 @@ import { cut } from './chunks.ts';
 import {
   FRAME_BYTES,
   frameAt,
-  framesOf,
   HEADER_BYTES,
   isKnownVersion,
   ObjectCipher,
@@ -17,7 +16,7 @@ import {
   sealedSizeOf,
 } from './encrypted-format.ts';
 import type { Keys } from './keys.ts';
-import { type Store, StoreError, type StoredObject } from './store.ts';
+import { type ObjectSize, type Store, StoreError, type StoredObject } from './store.ts';
 
 export class EncryptedStore implements Store {
   readonly location: string;
@@ -32,11 +31,12 @@ export class EncryptedStore implements Store {
     this.keyId = keys.currentId;
   }
 
-  async create(name: string, sizeBytes: number, content: AsyncIterable<Uint8Array>): Promise<void> {
+  async create(name: string, size: ObjectSize, content: AsyncIterable<Uint8Array>): Promise<void> {
     const key = this.#keys.byId.get(this.keyId);
     if (key === undefined) throw new StoreError('Failed', `no key ${this.keyId}`);
     const cipher = ObjectCipher.create(name, this.keyId, key);
-    await this.#inner.create(name, sealedSizeOf(sizeBytes), seal(cipher, sizeBytes, content));
+    const sealedSize = typeof size === 'number' ? sealedSizeOf(size) : size;
+    await this.#inner.create(name, sealedSize, seal(cipher, size, content));
   }
 
   async *read(name: string, from = 0): AsyncIterable<Uint8Array> {
@@ -114,20 +114,25 @@ export class EncryptedStore implements Store {
   }
 }
 
+/** Holds each frame back until the next one is complete, because the last frame is encrypted differently. */
 async function* seal(
   cipher: ObjectCipher,
-  sizeBytes: number,
+  size: ObjectSize,
   content: AsyncIterable<Uint8Array>,
 ): AsyncIterable<Uint8Array> {
   yield cipher.header;
-  const buffer = Promise.resolve(Buffer.allocUnsafeSlow(Math.min(FRAME_BYTES, sizeBytes)));
-  const last = framesOf(sizeBytes) - 1;
-  let number = 0;
-  for await (const plain of cut(content, sizeBytes, FRAME_BYTES, () => buffer)) {
-    yield* cipher.seal(plain, number, number === last);
-    number += 1;
+  const bufferBytes = typeof size === 'number' ? Math.min(FRAME_BYTES, size) : FRAME_BYTES;
+  const buffers: Buffer[] = [];
+  let count = 0;
+  const nextBuffer = (): Promise<Buffer> =>
+    Promise.resolve((buffers[count % 2] ??= Buffer.allocUnsafeSlow(bufferBytes)));
+  let held: Uint8Array = new Uint8Array(0);
+  for await (const plain of cut(content, size, FRAME_BYTES, nextBuffer)) {
+    if (count > 0) yield* cipher.seal(held, count - 1, false);
+    held = plain;
+    count += 1;
   }
-  if (number === 0) yield* cipher.seal(new Uint8Array(0), 0, true);
+  yield* cipher.seal(held, Math.max(0, count - 1), true);
 }
 
 /** Reads at least the header, or the whole object if it is shorter. */

@@ -6,35 +6,22 @@
  * own temporary files in the folder of the cluster that it writes for.
  */
 import { randomBytes } from 'node:crypto';
-import { createReadStream } from 'node:fs';
-import {
-  type FileHandle,
-  link,
-  lstat,
-  mkdir,
-  open,
-  opendir,
-  readFile,
-  rename,
-  stat,
-  unlink,
-} from 'node:fs/promises';
+import { link, lstat, mkdir, open, opendir, rename, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { readFrom, writeWhole } from './bulk-file.ts';
 import {
   checkName,
   isObjectName,
+  type ObjectSize,
   type Store,
   StoreError,
   type StoreErrorCode,
   type StoredObject,
 } from './store.ts';
 
-const READ_BYTES = 1 << 20;
 const ENTRIES_PER_READ = 1024;
 /** Longer than writing one object can take. */
 const ABANDONED_MS = 2 * 86_400_000;
-/** The file is synced in the background after this many bytes, instead of all at once at the end. */
-const SYNC_BYTES = 16 << 20;
 
 const CODES: Readonly<Record<string, StoreErrorCode>> = {
   EEXIST: 'Exists',
@@ -68,14 +55,14 @@ export class FolderStore implements Store {
     this.location = path;
   }
 
-  async create(name: string, sizeBytes: number, content: AsyncIterable<Uint8Array>): Promise<void> {
+  async create(name: string, size: ObjectSize, content: AsyncIterable<Uint8Array>): Promise<void> {
     const path = this.#pathOf(name);
     const folder = dirname(path);
     const temporary = join(folder, `.holdfast-${randomBytes(8).toString('hex')}.tmp`);
     try {
       await mkdir(folder, { recursive: true });
       try {
-        await writeWhole(temporary, sizeBytes, content);
+        await writeWhole(temporary, size, content);
         await giveName(temporary, path);
       } finally {
         await unlink(temporary).catch(() => undefined);
@@ -90,15 +77,7 @@ export class FolderStore implements Store {
 
   async *read(name: string, from = 0): AsyncIterable<Uint8Array> {
     try {
-      const path = this.#pathOf(name);
-      const { size } = await stat(path);
-      // A stream allocates two large buffers, which would dominate the cost of reading many small ranges.
-      if (from < size && size <= READ_BYTES) yield (await readFile(path)).subarray(from);
-      else
-        yield* createReadStream(path, {
-          start: from,
-          highWaterMark: READ_BYTES,
-        }) as AsyncIterable<Buffer>;
+      yield* readFrom(this.#pathOf(name), from);
     } catch (error) {
       throw this.#describe(error, `read ${name}`);
     }
@@ -201,42 +180,6 @@ export class FolderStore implements Store {
         : message;
     const text = `cannot ${what} in ${this.location}: ${reason}`;
     return new StoreError(CODES[code] ?? 'Failed', text, { cause: error });
-  }
-}
-
-async function writeWhole(
-  path: string,
-  sizeBytes: number,
-  content: AsyncIterable<Uint8Array>,
-): Promise<void> {
-  const file = await open(path, 'wx');
-  try {
-    let bytes = 0;
-    let syncedBytes = 0;
-    let syncing = Promise.resolve();
-    for await (const piece of content) {
-      await writeAll(file, piece);
-      bytes += piece.length;
-      if (bytes - syncedBytes < SYNC_BYTES) continue;
-      await syncing;
-      syncing = file.datasync();
-      // Prevent an unhandled rejection before the sync is awaited.
-      syncing.catch(() => undefined);
-      syncedBytes = bytes;
-    }
-    if (bytes !== sizeBytes) {
-      throw new StoreError('Failed', `received ${bytes} bytes for an object of ${sizeBytes} bytes`);
-    }
-    await syncing;
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-}
-
-async function writeAll(file: FileHandle, piece: Uint8Array): Promise<void> {
-  for (let at = 0; at < piece.length; ) {
-    at += (await file.write(piece, at, piece.length - at)).bytesWritten;
   }
 }
 

@@ -14,9 +14,10 @@ export interface Store {
   readonly keyId: string;
   /**
    * Creates an object, which becomes visible only when it is complete and durable. Rejects with `Exists` if the name is
-   * taken. `content` must yield exactly `sizeBytes`. Memory usage is bounded.
+   * taken. `content` must yield exactly `size` bytes, unless that is an estimate. It may overwrite a chunk when the
+   * next one is requested. Memory usage is bounded.
    */
-  create(name: string, sizeBytes: number, content: AsyncIterable<Uint8Array>): Promise<void>;
+  create(name: string, size: ObjectSize, content: AsyncIterable<Uint8Array>): Promise<void>;
   /**
    * Reads the object from byte `from`, which is at most its size. Rejects with `Missing`. The next chunk may overwrite
    * the previous one.
@@ -35,6 +36,12 @@ export interface Store {
   /** Closes the connections. */
   close(): void;
 }
+
+/**
+ * The exact size in bytes, or an estimate for content that is not empty and is still being produced. A bucket may
+ * refuse content of more than twice the estimate, because it limits the number of pieces of an upload.
+ */
+export type ObjectSize = number | { readonly estimatedBytes: number };
 
 export interface StoredObject {
   readonly name: string;

@@ -11,7 +11,7 @@ import {
   type Bucket,
   type Checksum,
   type Page,
-  PIECE_BYTES,
+  isOnePiece,
   pieceBytesFor,
   Prefix,
   type ReceivedRange,
@@ -56,12 +56,12 @@ export class AzureContainer implements Bucket {
   }
 
   async write(upload: Upload): Promise<void> {
-    const { name, sizeBytes, content, writer } = upload;
-    if (sizeBytes > PIECE_BYTES) return await this.#writeBlocks(upload);
-    const body = await gather(content, sizeBytes);
+    const { name, size, content, writer } = upload;
+    if (!isOnePiece(size)) return await this.#writeBlocks(upload);
+    const body = await gather(content, size);
     await this.requests.run(`write ${name}`, async () => {
       const options = { ...newBlob(writer, md5Of(body)), ...within(UPLOAD_MS) };
-      await this.#blob(name).upload(body, sizeBytes, options);
+      await this.#blob(name).upload(body, size, options);
     });
   }
 
@@ -120,14 +120,14 @@ export class AzureContainer implements Bucket {
     );
   }
 
-  async #writeBlocks({ name, sizeBytes, content, writer }: Upload): Promise<void> {
+  async #writeBlocks({ name, size, content, writer }: Upload): Promise<void> {
     const what = `write ${name}`;
     const blob = this.#blob(name);
     const ids: string[] = [];
     const sum = createHash('md5');
     await sendInPieces(content, {
-      sizeBytes,
-      pieceBytes: pieceBytesFor(sizeBytes, MAX_BLOCKS),
+      size,
+      pieceBytes: pieceBytesFor(size, MAX_BLOCKS),
       buffers: BUFFERS,
       send: async (piece, number, signal) => {
         sum.update(piece);

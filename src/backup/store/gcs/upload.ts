@@ -4,7 +4,7 @@
  */
 import type { GoogleAuth } from 'google-auth-library';
 import { createHash } from 'node:crypto';
-import { PIECE_BYTES, type Upload } from '#backup/store/bucket.ts';
+import { isOnePiece, PIECE_BYTES, type Upload } from '#backup/store/bucket.ts';
 import { cut } from '#backup/store/chunks.ts';
 import { REQUEST_MS, type Requests, UPLOAD_MS } from '#backup/store/requests.ts';
 import { StoreError } from '#backup/store/store.ts';
@@ -29,15 +29,15 @@ interface Chunk {
 
 /** Cancels the upload if it fails. */
 export async function sendContent(session: Session, upload: Upload): Promise<void> {
-  const { name, sizeBytes, content } = upload;
-  const buffer = Promise.resolve(Buffer.allocUnsafeSlow(Math.min(PIECE_BYTES, sizeBytes)));
+  const { name, size, content } = upload;
+  const buffer = Promise.resolve(Buffer.allocUnsafeSlow(isOnePiece(size) ? size : PIECE_BYTES));
   const sum = createHash('md5');
   let first = 0;
   let rest: Buffer = EMPTY;
   try {
-    for await (const bytes of cut(content, sizeBytes, PIECE_BYTES, () => buffer)) {
+    for await (const bytes of cut(content, size, PIECE_BYTES, () => buffer)) {
       sum.update(bytes);
-      if (first + bytes.length === sizeBytes) {
+      if (bytes.length < PIECE_BYTES || first + bytes.length === size) {
         rest = bytes;
       } else {
         await sendChunk(session, name, { bytes, first });

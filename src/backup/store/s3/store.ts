@@ -12,7 +12,7 @@ import {
   type Bucket,
   type Checksum,
   type Page,
-  PIECE_BYTES,
+  isOnePiece,
   type ReceivedRange,
   type Upload,
   type WantedRange,
@@ -55,14 +55,14 @@ class S3Bucket implements Bucket {
   }
 
   async write(upload: Upload): Promise<void> {
-    const { name, sizeBytes, content, writer } = upload;
+    const { name, size, content, writer } = upload;
     const what = `write ${name}`;
     const mode = await (this.#mode ??= this.#detect(what));
-    if (sizeBytes > PIECE_BYTES) {
+    if (!isOnePiece(size)) {
       await this.#sweep(name);
       return await uploadInPieces(this.#s3, upload, await this.#multipartMode(mode));
     }
-    const body = await gather(content, sizeBytes);
+    const body = await gather(content, size);
     await this.requests.run(what, async () => {
       // Checked before each attempt, so that a late retry does not replace another writer's object.
       if (!mode.isConditional) await this.#s3.requireAbsent(name);

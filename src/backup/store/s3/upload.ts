@@ -29,7 +29,7 @@ const FULL_CRC32 = { ...FULL_OBJECT, ChecksumAlgorithm: 'CRC32' } as const;
 /** Creates the object unless the name exists. A failed upload is aborted. */
 export async function uploadInPieces(
   s3: S3Connection,
-  { name, sizeBytes, content, writer }: Upload,
+  { name, size, content, writer }: Upload,
   { isConditional, checksum }: WriteMode,
 ): Promise<void> {
   const what = `write ${name}`;
@@ -42,8 +42,8 @@ export async function uploadInPieces(
     const parts: CompletedPart[] = [];
     const sum = new Crc32();
     await sendInPieces(content, {
-      sizeBytes,
-      pieceBytes: pieceBytesFor(sizeBytes, MAX_PARTS),
+      size,
+      pieceBytes: pieceBytesFor(size, MAX_PARTS),
       buffers: BUFFERS,
       send: async (Body, number, signal) => {
         if (checksum === 'crc32') sum.update(Body);

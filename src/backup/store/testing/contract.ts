@@ -71,6 +71,16 @@ export function behaveAsStore(
     }
   });
 
+  test.each([1, 16 * MIB, 17 * MIB + 7])(
+    'an object of %i bytes can be written with an estimated size',
+    async (sizeBytes) => {
+      const name = `estimated/id/${sizeBytes}`;
+      await store.create(name, { estimatedBytes: 10 * MIB }, noise(1, sizeBytes));
+      expect(await digestOf(store.read(name))).toBe(await digestOf(noise(1, sizeBytes)));
+      await store.remove([name]);
+    },
+  );
+
   test.each([1, 10 * MIB])(
     `of two concurrent writes of %i bytes to one name, ${isExclusive ? 'exactly' : 'at least'} one succeeds and is kept`,
     async (sizeBytes) => {
