@@ -3,13 +3,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeClient } from '#clients/admin/client.ts';
 import { isUnreachable, NodeClientError } from '#clients/admin/errors.ts';
 import type { ShardAccess } from '#protocol/backup/task.ts';
+import { SpareBuffers } from '#service/gc/spare-buffers.ts';
 import { retry } from '#service/retry/retry.ts';
 import { BackupJobError } from './errors.ts';
 
 /** If a member is unreachable for this long, the restore fails and must start over. */
 const UNREACHABLE_TIMEOUT_MS = 60_000;
 const FINISH_POLL_MS = 25;
-/** Each shard has up to three buffers of this size: one in flight, one full and one being filled. */
+/** Each shard has up to four buffers of this size: two in flight, one full and one being filled. */
 const CHUNK_BYTES = 1 << 20;
 
 export class SnapshotDelivery {
@@ -19,12 +20,13 @@ export class SnapshotDelivery {
   totalBytes = 0;
   /** Unsent chunks. Only the last one may be incomplete. */
   readonly #pending: Uint8Array[] = [];
-  /** The buffer of a delivered chunk, for reuse. */
-  #spare: Uint8Array | null = null;
+  readonly #buffers = new SpareBuffers(() => new Uint8Array(CHUNK_BYTES));
   #sentBytes = 0;
-  /** Stops the retries of the chunk in flight. */
+  /** Stops the retries of the chunks in flight. */
   readonly #closing = new AbortController();
-  #inFlight: Promise<void> = Promise.resolve();
+  /** The last two chunks. Members verify one while they receive the other. */
+  #older: Promise<void> = Promise.resolve();
+  #newer: Promise<void> = Promise.resolve();
 
   constructor(shard: ShardAccess, clients: readonly NodeClient[]) {
     this.shard = shard;
@@ -51,10 +53,7 @@ export class SnapshotDelivery {
   add(bytes: Uint8Array): void {
     for (let at = 0; at < bytes.length; ) {
       const filled = this.totalBytes % CHUNK_BYTES;
-      if (filled === 0) {
-        this.#pending.push(this.#spare ?? new Uint8Array(CHUNK_BYTES));
-        this.#spare = null;
-      }
+      if (filled === 0) this.#pending.push(this.#buffers.take());
       const part = bytes.subarray(at, at + CHUNK_BYTES - filled);
       this.#pending[this.#pending.length - 1].set(part, filled);
       this.totalBytes += part.length;
@@ -63,27 +62,40 @@ export class SnapshotDelivery {
   }
 
   /**
-   * Sends all full chunks. The last one stays in flight while the caller prepares the next, and a later call reports
-   * its failure. With `all`, which ends the upload, also sends the remainder and waits for it.
+   * Sends all full chunks. The last two stay in flight while the caller prepares the next, and a later call reports
+   * their failure. With `all`, which ends the upload, also sends the remainder and waits for it.
    */
   async send(all: boolean): Promise<void> {
     while (this.totalBytes - this.#sentBytes >= (all ? 1 : CHUNK_BYTES)) {
-      await this.#inFlight;
-      this.#inFlight = this.#sendChunk();
+      await this.#older;
+      // The first chunk restarts the upload, so no other may overtake it.
+      if (this.#sentBytes === CHUNK_BYTES) await this.#newer;
+      this.#older = this.#newer;
+      this.#newer = this.#sendChunk(this.#older);
       // Prevent an unhandled rejection before the chunk is awaited.
-      this.#inFlight.catch(() => undefined);
+      this.#newer.catch(() => undefined);
     }
-    if (all) await this.#inFlight;
+    if (all) await Promise.all([this.#older, this.#newer]);
   }
 
-  async #sendChunk(): Promise<void> {
+  async #sendChunk(previous: Promise<void>): Promise<void> {
     const [buffer] = this.#pending.splice(0, 1);
     const offset = this.#sentBytes;
     const chunk = buffer.subarray(0, this.totalBytes - offset);
     this.#sentBytes += chunk.length;
     const { signal } = this.#closing;
-    await Promise.all(this.#clients.map((client) => put(client, offset, chunk, signal)));
-    this.#spare = buffer;
+    const deliver = async (client: NodeClient): Promise<void> => {
+      try {
+        await put(client, offset, chunk, signal);
+      } catch (error) {
+        if (!isWrongOffset(error)) throw error;
+        // The chunk may have overtaken the previous one, which uses another connection.
+        await previous;
+        await put(client, offset, chunk, signal);
+      }
+    };
+    await Promise.all(this.#clients.map(deliver));
+    this.#buffers.give(buffer);
   }
 
   /** Resolves when every member has verified this digest and stored the snapshot. */
@@ -125,11 +137,17 @@ async function put(
     try {
       await client.putInitialSnapshot(offset, piece);
     } catch (error) {
-      // The chunk may have arrived even though its response was lost.
-      const there = error instanceof NodeClientError && error.code === 'WrongOffset';
-      if (!there || error.details['offset'] !== offset + piece.length) throw error;
+      // The chunk, and even the next one, may have arrived although the response was lost.
+      const pastBytes = isWrongOffset(error)
+        ? Number(error.details['offset']) - offset - piece.length
+        : -1;
+      if (!(pastBytes >= 0 && pastBytes <= CHUNK_BYTES)) throw error;
     }
   });
+}
+
+function isWrongOffset(error: unknown): error is NodeClientError {
+  return error instanceof NodeClientError && error.code === 'WrongOffset';
 }
 
 function retryWhileUnreachable<T>(attempt: () => Promise<T>): Promise<T> {
