@@ -142,7 +142,7 @@ async function takeSnapshot({ cluster }: HoldfastServer): Promise<void> {
     const lists = await Promise.all(
       data.map(({ name }) => cluster.clientOf(name).snapshots(index)),
     );
-    return lists.every((files) => files.some((file) => file.index >= index));
+    return lists.every(({ files }) => files.some((file) => file.index >= index));
   };
   await until(isComplete, 'a snapshot', 100);
 }

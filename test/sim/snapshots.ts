@@ -23,6 +23,7 @@ export class SimSnapshotFiles implements SnapshotFiles {
   readonly #isFull: () => boolean;
   #stored: Stored[] = [];
   readonly #damaged = new Set<Stored>();
+  #readsAhead = 0;
   #sinks = new Set<SimSink>();
   /** The most recently created sink. */
   #newest: SimSink | null = null;
@@ -44,6 +45,11 @@ export class SimSnapshotFiles implements SnapshotFiles {
     invariant(stored !== undefined, 'a file that is read is there');
     if (this.#damaged.has(stored)) throw new SimDiskError('SNAPSHOT_DAMAGED', `file ${index}`);
     return stored.bytes.slice(offset, offset + maxBytes);
+  }
+
+  /** Every third call waits for the disk. The member's next turn or tick repeats it. */
+  readAhead(): boolean {
+    return ++this.#readsAhead % 3 !== 0;
   }
 
   create(index: number, term: number): SnapshotSink {

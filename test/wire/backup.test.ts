@@ -22,7 +22,7 @@ spec:
 
 async function fileThatCovers(member: NodeClient, index: number): Promise<number> {
   for (;;) {
-    const found = (await member.snapshots()).find((file) => file.index >= index);
+    const found = (await member.snapshots()).files.find((file) => file.index >= index);
     if (found !== undefined) return found.index;
     await sleep(20);
   }
@@ -39,7 +39,7 @@ test('each member creates a snapshot with all writes that were acknowledged befo
   for (const { name } of cluster.members()) {
     const member = cluster.clientOf(name);
     const covering = await fileThatCovers(member, index);
-    const file = (await member.snapshots()).find((candidate) => candidate.index === covering);
+    const file = (await member.snapshots()).files.find((candidate) => candidate.index === covering);
     const sizeBytes = file?.sizeBytes ?? 0;
     const reader = new SnapshotReader(null);
     for (let offset = 0; offset < sizeBytes; ) {

@@ -57,7 +57,7 @@ test('a reader rebuilds the keyspace from compacted log, with entries larger tha
     for (let i = 0; i < 20; i++) await client.rpush('list', i);
     const { index } = await primary.checkpoint();
     await expect
-      .poll(async () => (await primary.snapshots(index)).at(-1)?.index)
+      .poll(async () => (await primary.snapshots(index)).files.at(-1)?.index)
       .toBeGreaterThan(index);
   }
   const { index, digest } = await primary.digest();

@@ -190,7 +190,7 @@ test('ioredis reconnects with a new token after the primary restarts from a snap
   const admin = shop.clientOf(primary.name);
   const { index } = await admin.checkpoint();
   await expect
-    .poll(async () => (await admin.snapshots()).some((file) => file.index >= index), PATIENCE)
+    .poll(async () => (await admin.snapshots()).files.some((file) => file.index >= index), PATIENCE)
     .toBe(true);
   shop.kill(primary.name, 'SIGKILL');
   await expect

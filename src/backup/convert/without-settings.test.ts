@@ -16,7 +16,7 @@ async function filtered(source: Uint8Array, pieceBytes: number): Promise<Buffer>
     }
   }
   const { sizeBytes, bytes } = await withoutSettings({ sizeBytes: source.length, bytes: pieces() });
-  const result = Buffer.concat(await Array.fromAsync(bytes));
+  const result = Buffer.concat(await Array.fromAsync(bytes, (chunk) => chunk.slice()));
   expect(result).toHaveLength(sizeBytes);
   return result;
 }

@@ -12,18 +12,17 @@ import { BlockWriter } from '#storage/snapshot/block-writer.ts';
 import {
   BLOCK_DATA,
   BLOCK_HEAD,
-  BLOCK_HEADER_BYTES,
   BLOCK_TRAILER,
   decodeHead,
   encodeHead,
   MAGIC,
-  MAX_PAYLOAD_BYTES,
   PREAMBLE_BYTES,
   SnapshotCorruptError,
 } from '#storage/snapshot/format.ts';
 
 export interface SizedFile {
   readonly sizeBytes: number;
+  /** The next chunk may overwrite the previous one. */
   readonly bytes: AsyncIterable<Uint8Array>;
 }
 
@@ -54,14 +53,13 @@ class SettingsFilter {
   removedBytes = 0;
   readonly #reader = new BlockReader();
   readonly #writer = new BlockWriter((bytes) => this.#output.raw(bytes), BLOCK_DATA);
-  #output = new ByteWriter(0);
+  readonly #output = new ByteWriter(0);
   #offset = 0;
   #isComplete = false;
 
-  /** Returns the blocks that `piece` completes. */
+  /** Returns the blocks that `piece` completes. They are valid until the next call. */
   push(piece: Uint8Array): Uint8Array {
-    // The first block may have started in the previous piece.
-    this.#output = new ByteWriter(piece.length + BLOCK_HEADER_BYTES + MAX_PAYLOAD_BYTES);
+    this.#output.length = 0;
     for (let at = 0; at < piece.length; ) {
       if (this.#isComplete)
         throw new SnapshotCorruptError(this.#offset + at, 'unexpected data after the trailer');

@@ -64,7 +64,7 @@ class Member implements SourceClient {
       term: 1,
       sizeBytes: length,
     }));
-    return Promise.resolve(files);
+    return Promise.resolve({ files });
   }
 
   snapshotPiece(index: number, offset: number, maxBytes: number): Promise<Uint8Array> {
@@ -84,7 +84,7 @@ class Member implements SourceClient {
       status: async () => ({ ...(await this.status()), role: 'replica', moves: null }),
       checkpoint: () => Promise.reject(new NodeClientError('NotPrimary', 'a replica')),
       snapshots: () => this.snapshots(),
-      snapshotPiece: (...wanted) => this.snapshotPiece(...wanted),
+      snapshotPiece: (index, offset, maxBytes) => this.snapshotPiece(index, offset, maxBytes),
       close: () => undefined,
     };
   }

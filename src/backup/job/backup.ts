@@ -4,8 +4,7 @@
  * the snapshots are from nearly the same time and together contain each slot exactly once. It then transfers a few
  * shards at a time.
  */
-import { createHash, randomBytes } from 'node:crypto';
-import { NodeClientError } from '#clients/admin/errors.ts';
+import { randomBytes } from 'node:crypto';
 import {
   type ArchiveBinding,
   type Manifest,
@@ -14,34 +13,23 @@ import {
 } from '#protocol/backup/manifest.ts';
 import { manifestName, partName } from '#protocol/backup/names.ts';
 import type { BackupTask, ShardAccess } from '#protocol/backup/task.ts';
-import { SnapshotStatistics } from '#backup/convert/statistics.ts';
-import { type SizedFile, withoutSettings } from '#backup/convert/without-settings.ts';
-import { type Store, StoreError } from '#backup/store/store.ts';
-import { invariant } from '#base/invariant.ts';
-import { countTransientBytes } from '#service/gc/collect.ts';
-import { SnapshotReader } from '#storage/snapshot/reader.ts';
+import type { Store } from '#backup/store/store.ts';
 import { type Cut, cutShards } from './cut-points.ts';
 import { BackupJobError } from './errors.ts';
 import { sumStatistics } from './manifest-statistics.ts';
 import { clientsOf } from './members.ts';
 import { Progress, type Reporter } from './progress.ts';
-import { ShardSource, type SourceClient, type SourceFile } from './shard-source.ts';
+import { ShardSource, type SourceClient } from './shard-source.ts';
+import { type Transferred, transferShard } from './shard-transfer.ts';
 import { completeBackup, findManifest, sweep } from './stored-backups.ts';
 
 /** The number of shards that are transferred concurrently. */
 const CONCURRENT_SHARDS = 3;
-/** Attempts for each shard. A member may fail during the transfer, or the store may be unreachable for a while. */
-const ATTEMPTS = 5;
 /**
  * The maximum number of checkpoint rounds. A snapshot may be deleted before it is read, and the next one may have other
  * slots.
  */
 const ROUNDS = 3;
-
-interface Transferred {
-  readonly part: Part;
-  readonly statistics: SnapshotStatistics;
-}
 
 /**
  * Reports the manifest at the end, even if an earlier run of the same task wrote it.
@@ -113,92 +101,6 @@ async function transferShards(
     }
     emit({ type: 'progress', doneBytes: 0, totalBytes: 0 });
     cuts = await cutShards(sources, cuts);
-  }
-}
-
-async function transferShard(
-  source: ShardSource,
-  cut: number,
-  store: Store,
-  object: string,
-  progress: Progress,
-): Promise<Transferred> {
-  for (let attempt = 1; ; attempt++) {
-    const file = await source.find(cut);
-    const { memoryBytes } = await source.observe();
-    progress.expect(file.sizeBytes);
-    const reading = new SnapshotTransfer(source, file, progress);
-    try {
-      const { sizeBytes, bytes } = await reading.open();
-      await store.create(object, sizeBytes, bytes);
-      return {
-        statistics: reading.statistics,
-        part: {
-          shard: source.name,
-          object,
-          sizeBytes,
-          ...reading.result(),
-          memoryBytes,
-        },
-      };
-    } catch (error) {
-      progress.expect(-file.sizeBytes);
-      progress.done(-reading.readBytes);
-      const isTransient =
-        error instanceof NodeClientError ||
-        (error instanceof StoreError && error.code === 'Unreachable');
-      if (!isTransient || attempt === ATTEMPTS) throw error;
-    }
-  }
-}
-
-/** Streams a snapshot file to the store, removing its settings and verifying it on the way. */
-class SnapshotTransfer {
-  readonly statistics = new SnapshotStatistics();
-  readBytes = 0;
-  readonly #source: ShardSource;
-  readonly #file: SourceFile;
-  readonly #progress: Progress;
-  readonly #reader = new SnapshotReader(null, null, this.statistics);
-  readonly #hash = createHash('sha256');
-
-  constructor(source: ShardSource, file: SourceFile, progress: Progress) {
-    this.#source = source;
-    this.#file = file;
-    this.#progress = progress;
-  }
-
-  async open(): Promise<SizedFile> {
-    const file = await withoutSettings({ sizeBytes: this.#file.sizeBytes, bytes: this.#read() });
-    return { sizeBytes: file.sizeBytes, bytes: this.#checked(file.bytes) };
-  }
-
-  async *#read(): AsyncIterable<Uint8Array> {
-    for await (const piece of this.#source.read(this.#file)) {
-      yield piece;
-      countTransientBytes(piece.length);
-      this.readBytes += piece.length;
-      this.#progress.done(piece.length);
-    }
-  }
-
-  async *#checked(bytes: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
-    for await (const piece of bytes) {
-      this.#reader.push(piece);
-      this.#hash.update(piece);
-      yield piece;
-    }
-    // Verify the end of the file before the store commits the object.
-    this.#reader.end();
-  }
-
-  result(): Omit<Part, 'shard' | 'object' | 'sizeBytes' | 'memoryBytes'> {
-    const { records, digest } = this.#reader.end();
-    const { head } = this.#reader;
-    invariant(head !== null, 'a complete snapshot file has a header');
-    const { index, term, shardTimeMs } = head;
-    const slots = this.#source.slotsIn(head);
-    return { slots, sha256: this.#hash.digest('hex'), index, term, shardTimeMs, records, digest };
   }
 }
 

@@ -4,41 +4,31 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeClient } from '#clients/admin/client.ts';
-import { isUnreachable, NodeClientError } from '#clients/admin/errors.ts';
-import type { MemberStatus } from '#protocol/admin/wire.ts';
+import { NodeClientError } from '#clients/admin/errors.ts';
+import type { MemberStatus, SnapshotFile } from '#protocol/admin/wire.ts';
 import type { ShardAccess } from '#protocol/backup/task.ts';
 import { ByteReader } from '#base/bytes.ts';
 import { parseSlotRange, type SlotRange } from '#base/slot.ts';
 import { decodeSlots } from '#protocol/slots/descriptor.ts';
-import { retry } from '#service/retry/retry.ts';
 import type { SnapshotHead } from '#storage/snapshot/format.ts';
-import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { BackupJobError } from './errors.ts';
+import { download, readHead, type SourceFile } from './snapshot-download.ts';
 
-/** The backup fails if a shard does not respond or creates no snapshot for this long. */
+/** The backup fails if a shard does not respond, or none of its snapshots grows, for this long. */
 const SNAPSHOT_TIMEOUT_MS = 300_000;
+const FIRST_POLL_MS = 20;
 const POLL_INTERVAL_MS = 250;
-/** How long to wait for another member to get a snapshot that only the primary has. */
-const PRIMARY_LAST_MS = 10_000;
-/** A download fails if its member is unreachable for this long. */
-const UNREACHABLE_TIMEOUT_MS = 30_000;
-/** Larger chunks would cause full garbage collections. */
-const CHUNK_BYTES = 1 << 20;
-/** Chunk size for reading a snapshot's header. */
-const HEAD_BYTES = 64 * 1024;
+/** How long to wait for a replica to get a snapshot that only the primary has. */
+const PRIMARY_LAST_MS = 3000;
+/** The member with the lowest rank is the best source. */
+const PRIMARY_RANK = 2;
+const RANKS = { log: 0, replica: 1, primary: PRIMARY_RANK, unformed: PRIMARY_RANK } as const;
 
 /** The admin API requests that a backup needs. */
 export type SourceClient = Pick<
   NodeClient,
   'status' | 'checkpoint' | 'snapshots' | 'snapshotPiece' | 'close'
 >;
-
-export interface SourceFile {
-  readonly client: SourceClient;
-  readonly index: number;
-  readonly term: number;
-  readonly sizeBytes: number;
-}
 
 export interface SourceState {
   /** The slots that the shard owns now. */
@@ -52,6 +42,11 @@ export interface SourceState {
 interface Seen {
   readonly client: SourceClient;
   readonly status: MemberStatus;
+}
+
+interface Holder {
+  readonly rank: number;
+  readonly file: SourceFile;
 }
 
 function primaryOf(seen: readonly Seen[]): Seen | undefined {
@@ -68,6 +63,10 @@ export class ShardSource {
   #bootstrapSlots: readonly SlotRange[];
   /** The term in which a checkpoint was last requested. The request does not survive a failover. */
   #askedTerm = 0;
+  /** The highest size of each member's running snapshots, separately for those that cover the awaited index. */
+  readonly #runningBytes = new Map<string, number>();
+  /** The last time at which one of those sizes rose. */
+  #advancedMs = 0;
 
   constructor({ name, slots }: ShardAccess, clients: readonly SourceClient[]) {
     this.name = name;
@@ -97,12 +96,12 @@ export class ShardSource {
     return joined(ranges.map(({ first, last }) => [first, last]));
   }
 
-  /** Waits for a snapshot that covers `index` and returns its slots. */
+  /** Waits for the start of a snapshot that covers `index`, and returns its slots. */
   async slotsAt(index: number): Promise<readonly SlotRange[]> {
     return await this.#retryUntilTimeout(async () => {
-      const file = await this.find(index, true);
+      const file = (await this.#look(index)).holders.at(0)?.file;
       try {
-        return this.slotsIn(await this.#headOf(file));
+        return file === undefined ? null : this.slotsIn(await readHead(file));
       } catch (error) {
         if (error instanceof NodeClientError) return null;
         throw error;
@@ -120,39 +119,40 @@ export class ShardSource {
 
   /**
    * Waits for a snapshot file that covers `index`.
-   * @param headerOnly true if the caller reads only a few bytes, so there is no need to avoid the primary.
+   * @param mayRun accepts a file that is still being created.
    */
-  async find(index: number, headerOnly = false): Promise<SourceFile> {
+  async find(index: number, mayRun: boolean): Promise<SourceFile> {
     let firstMs = Infinity;
     return await this.#retryUntilTimeout(async () => {
-      const seen = await this.#pollMembers();
-      const primary = primaryOf(seen);
-      if (primary !== undefined && primary.status.term !== this.#askedTerm)
-        await this.#requestCheckpoint(primary);
-      const holders = await this.#holders(seen, index);
+      const { holders, hasReplica } = await this.#look(index);
+      const best = holders.find(({ file }) => mayRun || !file.isRunning);
+      if (best === undefined) return null;
       const nowMs = performance.now();
-      if (holders.length > 0) firstMs = Math.min(firstMs, nowMs);
-      const [best] = holders;
-      const waits = !headerOnly && best?.rank === 2 && nowMs - firstMs < PRIMARY_LAST_MS;
-      return best === undefined || waits ? null : best.file;
+      firstMs = Math.min(firstMs, nowMs);
+      const waits = best.rank === PRIMARY_RANK && hasReplica && nowMs - firstMs < PRIMARY_LAST_MS;
+      return waits ? null : best.file;
     });
   }
 
   /**
-   * Downloads a file, prefetching the next chunk while the caller uses one. Rejects with a NodeClientError if the
-   * member is unreachable or no longer has the file.
+   * Like {@link download}. Meanwhile it keeps asking all members for the snapshot, so that the primary computes the
+   * digest soon, a new primary creates a snapshot, and log members postpone their own downloads.
    */
-  async *read({ client, index, sizeBytes }: SourceFile): AsyncIterable<Uint8Array> {
-    let next = this.#piece(client, index, 0);
-    for (let offset = 0; offset < sizeBytes; ) {
-      const bytes = await next;
-      offset += bytes.length;
-      if (offset < sizeBytes) {
-        next = this.#piece(client, index, offset);
-        // Prevent an unhandled rejection before the chunk is awaited.
-        next.catch(() => undefined);
+  async *read(file: SourceFile): AsyncIterable<Uint8Array> {
+    const end = new AbortController();
+    const watch = async (): Promise<void> => {
+      for (;;) {
+        await sleep(POLL_INTERVAL_MS, undefined, { signal: end.signal });
+        await this.#look(file.index);
       }
-      yield bytes;
+    };
+    // The download reports its own errors.
+    watch().catch(() => undefined);
+    const startedMs = performance.now();
+    try {
+      yield* download(file, () => this.#checkTimeout(startedMs));
+    } finally {
+      end.abort();
     }
   }
 
@@ -160,27 +160,17 @@ export class ShardSource {
     for (const client of this.#clients) client.close();
   }
 
-  async #headOf({ client, index }: SourceFile): Promise<SnapshotHead> {
-    const reader = new SnapshotReader(null);
-    for (let offset = 0; reader.head === null; ) {
-      const bytes = await this.#piece(client, index, offset, HEAD_BYTES);
-      reader.push(bytes);
-      offset += bytes.length;
-    }
-    return reader.head;
-  }
-
-  async #piece(
-    client: SourceClient,
-    index: number,
-    offset: number,
-    maxBytes = CHUNK_BYTES,
-  ): Promise<Uint8Array> {
-    const bytes = await retry(isUnreachable, UNREACHABLE_TIMEOUT_MS, () =>
-      client.snapshotPiece(index, offset, maxBytes),
-    );
-    if (bytes.length === 0) throw new NodeClientError('SnapshotGone', `no bytes at ${offset}`);
-    return bytes;
+  /** Polls the members for files that cover `index`, and repeats the checkpoint request after a failover. */
+  async #look(index: number): Promise<{ holders: Holder[]; hasReplica: boolean }> {
+    const seen = await this.#pollMembers();
+    const primary = primaryOf(seen);
+    if (primary !== undefined && primary.status.term !== this.#askedTerm)
+      await this.#requestCheckpoint(primary);
+    const holders = await Promise.all(seen.map((member) => this.#holderOf(member, index)));
+    return {
+      holders: holders.flat().sort((one, other) => one.rank - other.rank),
+      hasReplica: seen.some(({ status }) => status.role === 'replica'),
+    };
   }
 
   /** Requests a checkpoint. Returns null if the member is unreachable or no longer the primary. */
@@ -188,6 +178,7 @@ export class ShardSource {
     try {
       const { index } = await client.checkpoint();
       this.#askedTerm = status.term;
+      this.#runningBytes.clear();
       return index;
     } catch (error) {
       if (!(error instanceof NodeClientError)) throw error;
@@ -197,26 +188,25 @@ export class ShardSource {
     }
   }
 
-  /**
-   * Returns the files that cover `index`, best source first: log members (rank 0), then replicas, then the primary
-   * (rank 2).
-   */
-  async #holders(
-    seen: readonly Seen[],
-    index: number,
-  ): Promise<{ rank: number; file: SourceFile }[]> {
-    const found: { rank: number; file: SourceFile }[] = [];
-    for (const { client, status } of seen) {
-      try {
-        const file = (await client.snapshots(index)).find((candidate) => candidate.index >= index);
-        if (file === undefined) continue;
-        const rank = { log: 0, replica: 1, primary: 2, unformed: 2 }[status.role];
-        found.push({ rank, file: { ...file, client } });
-      } catch (error) {
-        if (!(error instanceof NodeClientError)) throw error;
-      }
+  /** Returns the member's file that covers `index`, if it has one or is creating one. */
+  async #holderOf({ client, status }: Seen, index: number): Promise<Holder[]> {
+    try {
+      const { files, running } = await client.snapshots(index);
+      if (running !== undefined) this.#saw(`${status.member} ${running.index >= index}`, running);
+      const file = [...files, running].find((one) => one !== undefined && one.index >= index);
+      if (file === undefined) return [];
+      return [{ rank: RANKS[status.role], file: { ...file, client, isRunning: file === running } }];
+    } catch (error) {
+      if (error instanceof NodeClientError) return [];
+      throw error;
     }
-    return found.sort((one, other) => one.rank - other.rank);
+  }
+
+  /** Only a new highest size counts as progress, so snapshots that keep failing do not extend the timeout forever. */
+  #saw(key: string, { sizeBytes }: SnapshotFile): void {
+    if (sizeBytes <= (this.#runningBytes.get(key) ?? 0)) return;
+    this.#runningBytes.set(key, sizeBytes);
+    this.#advancedMs = performance.now();
   }
 
   async #pollMembers(): Promise<Seen[]> {
@@ -237,16 +227,19 @@ export class ShardSource {
   }
 
   async #retryUntilTimeout<T>(attempt: () => Promise<T | null>): Promise<T> {
-    const deadlineMs = performance.now() + SNAPSHOT_TIMEOUT_MS;
-    for (;;) {
+    const startedMs = performance.now();
+    for (let delayMs = FIRST_POLL_MS; ; delayMs = Math.min(2 * delayMs, POLL_INTERVAL_MS)) {
       const result = await attempt();
       if (result !== null) return result;
-      if (performance.now() > deadlineMs) {
-        const what = `shard ${this.name} created no snapshot within ${SNAPSHOT_TIMEOUT_MS / 1000} s; check that it is healthy`;
-        throw new BackupJobError('NoSnapshot', what);
-      }
-      await sleep(POLL_INTERVAL_MS);
+      this.#checkTimeout(startedMs);
+      await sleep(delayMs);
     }
+  }
+
+  #checkTimeout(startedMs: number): void {
+    if (performance.now() - Math.max(startedMs, this.#advancedMs) <= SNAPSHOT_TIMEOUT_MS) return;
+    const what = `shard ${this.name} created no snapshot within ${SNAPSHOT_TIMEOUT_MS / 1000} s; check that it is healthy`;
+    throw new BackupJobError('NoSnapshot', what);
   }
 }
 

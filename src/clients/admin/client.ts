@@ -31,6 +31,7 @@ import type {
   SettingsResult,
   SlotSizes,
   SnapshotFile,
+  SnapshotList,
 } from '#protocol/admin/wire.ts';
 
 /** The most bytes of a snapshot that one request transfers. Only a page of the log can be larger. */
@@ -39,6 +40,9 @@ export const MAX_PIECE_BYTES = 4 << 20;
 const MAX_LOG_RESPONSE_BYTES = 256 << 20;
 /** The deadline of a page, in ordinary deadlines. It is short, because a reader can turn to another member. */
 const LOG_PAGE_DEADLINES = 2;
+
+/** A backup job downloads three chunks at a time, and polls the status meanwhile. */
+const MAX_SOCKETS = 4;
 
 type Body =
   | { readonly type: 'application/json'; readonly json: unknown }
@@ -87,7 +91,7 @@ export class NodeClient {
     const { cert, key, ca } = this.#tls;
     return new Agent({
       keepAlive: true,
-      maxSockets: 2,
+      maxSockets: MAX_SOCKETS,
       // Node.js skips the identity check when it resumes a TLS session.
       maxCachedSessions: 0,
       // Without a shared context, every poll of an unreachable member would parse the certificates again.
@@ -203,29 +207,42 @@ export class NodeClient {
   }
 
   /**
-   * The member's snapshot files, ascending by index.
+   * Lists the member's snapshot files.
    * @param awaitedIndex if no file covers this index, the member gives its running snapshot priority for a second.
    */
-  async snapshots(awaitedIndex = 0): Promise<readonly SnapshotFile[]> {
+  async snapshots(awaitedIndex = 0): Promise<SnapshotList> {
     const query = awaitedIndex === 0 ? '' : `?awaited=${awaitedIndex}`;
-    const { files } = await this.#call('GET', `/v1/snapshots${query}`);
+    const { files, running } = await this.#call('GET', `/v1/snapshots${query}`);
     if (!Array.isArray(files)) {
       throw new NodeClientError('MalformedReply', 'the snapshots response has no files field');
     }
-    return (files as Record<string, unknown>[]).map((file) => ({
-      index: numberIn(file, 'index'),
-      term: numberIn(file, 'term'),
-      sizeBytes: numberIn(file, 'sizeBytes'),
-    }));
+    return {
+      files: files.map(snapshotFileOf),
+      ...(running !== undefined && { running: snapshotFileOf(running) }),
+    };
   }
 
   /**
    * Reads up to `maxBytes` of a snapshot file from `offset`, at most {@link MAX_PIECE_BYTES}. Returns fewer bytes only
-   * at the end of the file. Fails with `SnapshotGone` if the member no longer has the file.
+   * at the end of the file. Fails with `SnapshotGone` if the member no longer has the file, and with `SnapshotPending`
+   * if the file is still being created and does not have the bytes within a second.
+   * @param into receives the bytes, if they fit.
    */
-  async snapshotPiece(index: number, offset: number, maxBytes: number): Promise<Uint8Array> {
+  async snapshotPiece(
+    index: number,
+    offset: number,
+    maxBytes: number,
+    into: Uint8Array | null = null,
+  ): Promise<Uint8Array> {
     const path = `/v1/snapshots/${index}?offset=${offset}&bytes=${maxBytes}`;
-    const answer = await this.#exchange('GET', path, null, this.#slowDeadlineMs);
+    const answer = await this.#exchange(
+      'GET',
+      path,
+      null,
+      this.#slowDeadlineMs,
+      MAX_PIECE_BYTES,
+      into,
+    );
     if (answer.status !== 200) parseAnswer(answer, `GET ${path}`);
     return answer.bytes;
   }
@@ -348,6 +365,7 @@ export class NodeClient {
     body: Body | null,
     deadlineMs: number,
     maxBytes = MAX_PIECE_BYTES,
+    into: Uint8Array | null = null,
   ): Promise<Exchanged> {
     const deadline = AbortSignal.timeout(deadlineMs);
     const payload = body === null ? null : payloadOf(body);
@@ -364,7 +382,7 @@ export class NodeClient {
     };
     try {
       options.agent = this.#agent ??= this.#createAgent();
-      return await exchange(options, payload, maxBytes);
+      return await exchange(options, payload, maxBytes, into);
     } catch (error) {
       throw this.#linkError(error, `${method} ${path}`, deadline.aborted ? deadlineMs : null);
     }
@@ -392,23 +410,36 @@ function followingReportOf(reply: Record<string, unknown>): FollowingReport {
   return reply as unknown as FollowingReport;
 }
 
+function snapshotFileOf(json: unknown): SnapshotFile {
+  const file = json as Record<string, unknown>;
+  return {
+    index: numberIn(file, 'index'),
+    term: numberIn(file, 'term'),
+    sizeBytes: numberIn(file, 'sizeBytes'),
+  };
+}
+
 function payloadOf(body: Body): Uint8Array {
   if (body.type === 'application/octet-stream') return body.bytes;
   return new TextEncoder().encode(JSON.stringify(body.json));
 }
 
-/** Sends one request and reads the whole response. */
+/** Sends one request and reads the whole response, into `into` if its declared length fits. */
 function exchange(
   options: RequestOptions,
   payload: Uint8Array | null,
   maxBytes: number,
+  into: Uint8Array | null,
 ): Promise<Exchanged> {
   return new Promise((resolve, reject) => {
     const sent = request(options, (response) => {
       const chunks: Buffer[] = [];
       let length = 0;
+      const declared = Number(response.headers['content-length']);
+      const target = into !== null && declared <= into.length ? into : null;
       response.on('data', (chunk: Buffer) => {
-        chunks.push(chunk);
+        if (target === null) chunks.push(chunk);
+        else target.set(chunk, length);
         length += chunk.length;
         if (length > maxBytes) {
           sent.destroy(new NodeClientError('MalformedReply', 'the response is too long'));
@@ -418,7 +449,7 @@ function exchange(
       response.on('end', () =>
         resolve({
           status: response.statusCode ?? 0,
-          bytes: Buffer.concat(chunks.splice(0), length),
+          bytes: target?.subarray(0, length) ?? Buffer.concat(chunks.splice(0), length),
         }),
       );
       response.on('error', reject);

@@ -9,9 +9,10 @@
 import type { IncomingMessage, Server, ServerOptions, ServerResponse } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { pipeline } from 'node:stream/promises';
+import { finished } from 'node:stream/promises';
 import type { TLSSocket } from 'node:tls';
 import { InvariantError } from '#base/invariant.ts';
+import { SpareBuffers } from '#service/gc/spare-buffers.ts';
 import type { AdminHandler } from './handler.ts';
 import { createServer as createHttpServer } from './http.ts';
 import {
@@ -48,6 +49,8 @@ export interface AdminServerOptions {
 }
 
 const NO_OCTETS = new Uint8Array(0);
+/** The usual size of a chunk of an upload. */
+const CHUNK_BYTES = 1 << 20;
 
 const HTTP_LIMITS: ServerOptions = {
   requestTimeout: 15_000,
@@ -61,6 +64,7 @@ export class AdminServer {
   readonly #handler: AdminHandler;
   readonly #server: Server;
   readonly #stopWatching: () => void;
+  readonly #chunks = new SpareBuffers(() => new Uint8Array(CHUNK_BYTES));
 
   constructor(options: AdminServerOptions, handler: AdminHandler) {
     this.#options = options;
@@ -147,6 +151,13 @@ export class AdminServer {
     if (route.body === 'none') return route.answer(this.#handler, parsed);
     const unitBytes = route.takesUnit === true ? this.#handler.maxUnitBytes : 0;
     const maxBytes = Math.max(unitBytes, this.#options.maxBodyBytes ?? 4 * 1024 * 1024);
+    const isChunk = request.headers['content-length'] === String(CHUNK_BYTES);
+    if (isChunk && route.releasesBody === true && maxBytes >= CHUNK_BYTES) {
+      const octets = await readInto(request, this.#chunks.take());
+      const reply = await route.answer(this.#handler, { ...parsed, octets });
+      this.#chunks.give(octets);
+      return reply;
+    }
     const octets = await readBody(request, maxBytes);
     if (octets === null) return failure(413, 'TooLarge', `the body exceeds ${maxBytes} bytes`);
     if (route.body === 'octets') return route.answer(this.#handler, { ...parsed, octets });
@@ -191,7 +202,18 @@ async function readBody(request: IncomingMessage, maxBytes: number): Promise<Buf
   return Buffer.concat(chunks);
 }
 
-/** Streams `octets` to the client with backpressure. An error during streaming closes the connection. */
+/** Reads a body whose length equals that of `buffer`. Rejects if the client disconnects. */
+async function readInto(request: IncomingMessage, buffer: Uint8Array): Promise<Uint8Array> {
+  let bytes = 0;
+  request.on('data', (chunk: Buffer) => {
+    buffer.set(chunk, bytes);
+    bytes += chunk.length;
+  });
+  await finished(request);
+  return buffer;
+}
+
+/** Requests each slice only after the socket has taken the previous one. An error closes the connection. */
 async function sendOctets(
   response: ServerResponse,
   sizeBytes: number,
@@ -202,11 +224,30 @@ async function sendOctets(
     'content-length': sizeBytes,
   });
   try {
-    await pipeline(octets, response);
+    let sentBytes = 0;
+    for await (const slice of octets) {
+      await write(response, slice);
+      sentBytes += slice.length;
+    }
+    if (sentBytes === sizeBytes) response.end();
+    else response.destroy();
   } catch (error) {
     if (error instanceof InvariantError) throw error;
     response.destroy();
   }
+}
+
+/** Rejects if the connection closes first. */
+function write(response: ServerResponse, bytes: Uint8Array): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const closed = (): void => reject(new Error('the connection is closed'));
+    response.once('close', closed);
+    response.write(bytes, (error) => {
+      response.off('close', closed);
+      if (error) reject(error);
+      else resolve();
+    });
+  });
 }
 
 function secureContext(material: AdminTlsMaterial) {

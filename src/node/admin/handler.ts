@@ -17,7 +17,7 @@ import type {
   RecoverRequest,
   Settings as SettingsRequest,
   SlotSizes,
-  SnapshotFile,
+  SnapshotList,
   SwitchoverRequest,
 } from '#protocol/admin/wire.ts';
 import type { DemoteRequest, PromoteRequest, StopRequest } from '#storage/following/state.ts';
@@ -38,6 +38,7 @@ export interface LogRequest {
 /** A chunk of a file, streamed from disk. */
 export interface Piece {
   readonly sizeBytes: number;
+  /** The next slice may overwrite the previous one. */
   readonly octets: AsyncIterable<Uint8Array>;
 }
 
@@ -92,7 +93,7 @@ export interface AdminHandler {
   /** Requests a snapshot. A file that covers `index` contains every write that was acknowledged before the call. */
   checkpoint(): Promise<Answer<{ readonly index: number }>>;
   /** @param awaitedIndex the caller waits for a file that covers this index; 0 if it does not wait. */
-  snapshots(awaitedIndex: number): Promise<Answer<{ readonly files: readonly SnapshotFile[] }>>;
+  snapshots(awaitedIndex: number): Promise<Answer<SnapshotList>>;
   snapshotPiece(index: number, offset: number, maxBytes: number): Promise<Answer<Piece>>;
   /** Returns a page of the change feed (`#storage/feed/page.ts`). */
   readLog(request: LogRequest): Promise<Answer<Piece>>;

@@ -23,7 +23,7 @@ import type {
   ArchiveDataRequest,
   Settings as SettingsRequest,
   SlotSizes,
-  SnapshotFile,
+  SnapshotList,
 } from '#protocol/admin/wire.ts';
 import type {
   AdminHandler,
@@ -38,6 +38,7 @@ import type {
 import { answerFollowing } from './following.ts';
 import { readLogPage } from './log-page.ts';
 import { SlotSurvey } from './slot-survey.ts';
+import { type PieceFiles, snapshotPiece } from './snapshot-piece.ts';
 
 /** Stores the initial snapshot until the shard is formed. */
 export interface InitialSnapshotStore {
@@ -90,8 +91,8 @@ export interface AdminNode {
   keepPeers(peers: readonly PeerHint[]): Promise<void>;
   /** Archives the data, gives up the memberId permanently and exits the process. */
   archiveData(): void;
-  /** Reads bytes of a snapshot file without blocking. Throws if the file is missing or damaged. */
-  readSnapshot(index: number, offset: number, maxBytes: number): AsyncIterable<Uint8Array>;
+  /** Requires a member. */
+  readonly snapshotFiles: PieceFiles;
   /** The name of a member of this shard, '' when unknown. */
   nameOf(memberId: string): string;
 }
@@ -379,29 +380,20 @@ export class MemberAdmin implements AdminHandler {
     return Promise.resolve(index === null ? notPrimary(member) : { ok: { index } });
   }
 
-  snapshots(awaitedIndex: number): Promise<Answer<{ readonly files: readonly SnapshotFile[] }>> {
+  snapshots(awaitedIndex: number): Promise<Answer<SnapshotList>> {
     const { member } = this.#node;
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
-    member.snapshots.expedite(awaitedIndex);
-    const files = member.snapshots.files.map(({ index, term, sizeBytes }) => ({
-      index,
-      term,
-      sizeBytes,
-    }));
-    return Promise.resolve({ ok: { files } });
+    const { snapshots } = member;
+    snapshots.expedite(awaitedIndex);
+    const files = snapshots.files.map(({ index, term, sizeBytes }) => ({ index, term, sizeBytes }));
+    const { running } = snapshots;
+    return Promise.resolve({ ok: running === null ? { files } : { files, running } });
   }
 
   snapshotPiece(index: number, offset: number, maxBytes: number): Promise<Answer<Piece>> {
     const { member } = this.#node;
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
-    const file = member.snapshots.hold(index);
-    if (file === null) {
-      const message = `this member has no snapshot at index ${index}`;
-      return Promise.resolve({ refusal: { status: 404, error: 'SnapshotGone', message } });
-    }
-    const sizeBytes = Math.max(0, Math.min(maxBytes, file.sizeBytes - offset));
-    const octets = this.#readSnapshot(member, index, offset, sizeBytes);
-    return Promise.resolve({ ok: { sizeBytes, octets } });
+    return snapshotPiece(member.snapshots, this.#node.snapshotFiles, index, offset, maxBytes);
   }
 
   async readLog(request: LogRequest): Promise<Answer<Piece>> {
@@ -425,23 +417,6 @@ export class MemberAdmin implements AdminHandler {
     return initialSnapshots === null
       ? Promise.resolve(NO_INITIAL_SNAPSHOTS)
       : initialSnapshots.finish(sizeBytes);
-  }
-
-  async *#readSnapshot(
-    member: Member,
-    index: number,
-    offset: number,
-    maxBytes: number,
-  ): AsyncGenerator<Uint8Array, void, undefined> {
-    try {
-      yield* this.#node.readSnapshot(index, offset, maxBytes);
-    } catch (error) {
-      // Drop the file, so that a retry gets `SnapshotGone`.
-      if ((error as { code?: string }).code === 'SNAPSHOT_DAMAGED') {
-        member.snapshots.lose(index, (error as Error).message);
-      }
-      throw error;
-    }
   }
 }
 

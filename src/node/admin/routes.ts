@@ -39,6 +39,8 @@ export interface Route {
   readonly allowsReplicator?: true;
   /** The body is a replicated unit, which may exceed the usual size limit. */
   readonly takesUnit?: true;
+  /** The handler does not use the body after it has answered, so its buffer can be reused. */
+  readonly releasesBody?: true;
   answer(handler: AdminHandler, question: ParsedRequest): Promise<Reply>;
 }
 
@@ -158,6 +160,7 @@ export const ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> =
   '/v1/seed': {
     PUT: {
       body: 'octets',
+      releasesBody: true,
       allowsBackupJob: true,
       allowsReplicator: true,
       answer: (handler, { query, octets }) =>

@@ -61,6 +61,7 @@ export class DirectFiles {
     return {
       ...nodeFiles,
       allocate: (length) => this.#allocate(length),
+      openUncached: (path) => fs.openSync(path, O_RDONLY | O_DIRECT),
       close: (file) => {
         this.#direct.delete(file);
         nodeFiles.close(file);
@@ -127,6 +128,11 @@ export class DirectFiles {
   }
 
   async #readAsync(file: number, into: Uint8Array, position: number): Promise<number> {
+    const isAligned =
+      into.length % BATCH_ALIGNMENT === 0 &&
+      position % BATCH_ALIGNMENT === 0 &&
+      this.#module.binding.misalignment(into, MEMORY_ALIGNMENT) === 0;
+    if (isAligned) return await readSectors(file, into, position);
     const buffer = this.#takeBuffer();
     const read = new AlignedRead(buffer, into, position);
     while (!read.isDone) {
@@ -141,6 +147,17 @@ export class DirectFiles {
     this.#spare = null;
     return buffer;
   }
+}
+
+/** Reads without a copy. A result that ends within a sector has reached the end of the file. */
+async function readSectors(file: number, into: Uint8Array, position: number): Promise<number> {
+  let count = 0;
+  while (count < into.length && count % BATCH_ALIGNMENT === 0) {
+    const { bytesRead } = await readAsync(file, into, count, into.length - count, position + count);
+    if (bytesRead === 0) break;
+    count += bytesRead;
+  }
+  return count;
 }
 
 /** Fills an array from any file position with a series of reads of whole sectors into an aligned buffer. */

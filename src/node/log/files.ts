@@ -1,5 +1,5 @@
 /**
- * The file system interface of the log. `nodeFiles` is the portable implementation, and direct-files.ts has the
+ * The file system interface of the log and the snapshots. `nodeFiles` is portable, and direct-files.ts has the
  * native one. Tests use a simulated disk that loses unsynced data, fills up and fails on demand.
  *
  * The log uses blocking calls while it opens and when the member replays entries. All other calls are asynchronous.
@@ -29,6 +29,8 @@ export interface Files {
   create(path: string): number;
   /** Opens an existing file for reading and for {@link append}. */
   open(path: string): number;
+  /** Opens an existing file for {@link readAsync} only. Reads bypass the page cache if that is possible. */
+  openUncached(path: string): number;
   close(file: number): void;
   sizeBytes(file: number): number;
   /** Fills into[start, start + length) from `position`; returns the bytes read, fewer only at the end. */
@@ -43,7 +45,7 @@ export interface Files {
 
   /**
    * Writes bytes[0, length) to a file from {@link open}. The data is durable when `done` is called without an error.
-   * `length` and `position` are multiples of 512, as they are for {@link writeAsync} on the log's files.
+   * `length` and `position` are multiples of 512, as they are for {@link writeAsync} on a file from {@link createAsync}.
    * `done` is never called synchronously. This uses a callback instead of a promise because it runs for every batch.
    */
   append(
@@ -96,6 +98,9 @@ export const nodeFiles: Files = {
   },
   open(path) {
     return fs.openSync(path, O_RDWR | DSYNC);
+  },
+  openUncached(path) {
+    return fs.openSync(path, 'r');
   },
   close(file) {
     fs.closeSync(file);

@@ -122,7 +122,9 @@ export class Log implements Disk, FeedLog {
   readonly #housekeeping: NodeJS.Timeout;
   #appendedEntries = 0;
   #appendedBytes = 0;
-  #syncs = 0;
+  /** See {@link Disk}. */
+  syncCount = 0;
+  totalSyncMs = 0;
 
   /** Use `openLog` instead of calling this directly. */
   constructor(
@@ -255,7 +257,7 @@ export class Log implements Disk, FeedLog {
     return {
       appendedEntries: this.#appendedEntries,
       appendedBytes: this.#appendedBytes,
-      syncs: this.#syncs,
+      syncs: this.syncCount,
       segments: this.#segments.length,
       recycledSegments: this.#supply.recycled,
     };
@@ -559,9 +561,11 @@ export class Log implements Disk, FeedLog {
       this.#unmarked = recordCount > 0;
       this.#busy = true;
       this.#watchForIdle();
-      this.#syncs++;
+      const durationMs = performance.now() - this.#startedMs;
+      this.syncCount++;
+      this.totalSyncMs += durationMs;
       this.#appendedBytes += paddedLength;
-      this.#options.onSync(performance.now() - this.#startedMs, paddedLength);
+      this.#options.onSync(durationMs, paddedLength);
     }
     return this.#queue.splice(0, step.requests);
   }

@@ -254,8 +254,8 @@ export class Node implements AdminNode {
     return this.#storage.log;
   }
 
-  readSnapshot(index: number, offset: number, maxBytes: number): AsyncIterable<Uint8Array> {
-    return this.#storage.readSnapshot(index, offset, maxBytes);
+  get snapshotFiles(): AdminNode['snapshotFiles'] {
+    return this.#storage.snapshots;
   }
 
   nameOf(memberId: string): string {

@@ -49,7 +49,7 @@ class LogLostError extends Error {
 export interface StorageEvents {
   /** See `Disk` (shard/ports.ts). */
   persisted(seq: number): void;
-  /** See `Log.readIfLoaded`. */
+  /** See `Log.readIfLoaded` and `SnapshotOptions.onProgress`. */
   loaded(): void;
   /** A write or sync failed; the process must end. */
   failed(error: Error): void;
@@ -74,9 +74,11 @@ export class Storage {
   /** Null if data is written unencrypted. */
   readonly #keyFile: KeyFile | null;
   readonly #ioPath: IoPath;
-  /** Null until the log is first opened. */
+  /** Null until the first use. */
   #logFiles: LogFiles | null = null;
   #opened: OpenedStorage | null = null;
+  /** The only snapshot was verified while it was uploaded. */
+  #isVerified = false;
 
   /** Throws the key file's error. */
   constructor(options: Options, ioPath: IoPath, log: Logger, clock: Clock, events: StorageEvents) {
@@ -131,7 +133,8 @@ export class Storage {
   /** The folder and write options of the initial snapshot. */
   get initialSnapshotOptions(): SnapshotOptions {
     return {
-      directory: join(this.#options.dataDir, 'seed'),
+      directory: this.#seedDirectory,
+      files: this.#files,
       keys: this.#keyFile?.ring ?? NO_KEYS,
       reserveBytes: reserveFor(this.#options.segmentBytes),
     };
@@ -143,7 +146,7 @@ export class Storage {
    */
   async reopen(hasInitialSnapshot: boolean): Promise<OpenedStorage> {
     if (!existsSync(this.#logDirectory)) throw new LogLostError(this.#logDirectory);
-    const { directory } = this.initialSnapshotOptions;
+    const directory = this.#seedDirectory;
     if (hasInitialSnapshot && existsSync(directory))
       moveSnapshots(directory, this.#snapshotDirectory);
     this.dropInitialSnapshot();
@@ -156,7 +159,7 @@ export class Storage {
 
   /** Deletes an uploaded initial snapshot that is not needed. */
   dropInitialSnapshot(): void {
-    const { directory } = this.initialSnapshotOptions;
+    const directory = this.#seedDirectory;
     if (!existsSync(directory)) return;
     const names = readdirSync(directory);
     const own = names.filter((name) => snapshotOf(name) !== null || isTemporarySnapshot(name));
@@ -168,6 +171,7 @@ export class Storage {
   async installInitialSnapshot(): Promise<OpenedStorage> {
     await this.close();
     this.#opened = null;
+    this.#isVerified = true;
     return await this.reopen(true);
   }
 
@@ -177,16 +181,18 @@ export class Storage {
     this.#keyFile?.start();
     const snapshots = openSnapshots({
       directory: this.#snapshotDirectory,
+      files: this.#files,
+      onProgress: () => this.#events.loaded(),
       keys,
       reserveBytes: reserveFor(this.#options.segmentBytes),
       onError: (error) =>
-        this.#logger.warn({ reason: error.message }, 'could not delete a snapshot'),
+        this.#logger.warn({ reason: error.message }, 'could not change the snapshot folder'),
     });
-    await snapshots.verifyNewest();
-    this.#logFiles ??= logFilesOf(this.#ioPath, this.#options.dataDir, this.#logger);
+    if (this.#isVerified) snapshots.trustAll();
+    else if (this.#verifiesFirst(snapshots)) await snapshots.verifyNewest();
     const { log, recovered } = openLog({
       directory: this.#logDirectory,
-      files: this.#logFiles.files,
+      files: this.#files,
       keys,
       snapshots,
       segmentBytes: this.#options.segmentBytes,
@@ -216,10 +222,10 @@ export class Storage {
     return this.#opened;
   }
 
-  /** See `SnapshotDirectory.readInSlices`. The storage must be open. */
-  readSnapshot(index: number, offset: number, maxBytes: number): AsyncIterable<Uint8Array> {
+  /** The storage must be open. */
+  get snapshots(): SnapshotDirectory {
     invariant(this.#opened !== null, 'the storage is open when a snapshot is read');
-    return this.#opened.snapshots.readInSlices(index, offset, maxBytes);
+    return this.#opened.snapshots;
   }
 
   /** Syncs and closes the storage. */
@@ -227,6 +233,26 @@ export class Storage {
     this.#keyFile?.stop();
     await this.#opened?.snapshots.close();
     await this.#opened?.log.close();
+  }
+
+  /** A data member verifies its snapshot while it loads it. If that fails, it exits, and the next start verifies first. */
+  #verifiesFirst(snapshots: SnapshotDirectory): boolean {
+    if (snapshots.hasFoundDamage || this.#options.kind === 'log') return true;
+    try {
+      newestSnapshot(snapshots);
+      return false;
+    } catch {
+      return true;
+    }
+  }
+
+  get #files(): LogFiles['files'] {
+    this.#logFiles ??= logFilesOf(this.#ioPath, this.#options.dataDir, this.#logger);
+    return this.#logFiles.files;
+  }
+
+  get #seedDirectory(): string {
+    return join(this.#options.dataDir, 'seed');
   }
 
   get #snapshotDirectory(): string {

@@ -266,7 +266,7 @@ export class Member implements MemberState {
     this.#ports.wakeAtOnce();
   }
 
-  /** The log has loaded entries that a follower needs. */
+  /** The log has loaded entries that a follower needs, or a snapshot file has been read or written further. */
   entriesLoaded(): void {
     this.raft.entriesLoaded();
     this.#ports.wake();
@@ -286,7 +286,7 @@ export class Member implements MemberState {
     this.#drainRaft();
     this.#clients.turnEnded();
     if (this.role.advanceSwitchover()) this.#drainRaft();
-    if (this.snapshots.scanMore()) this.#ports.wake();
+    if (this.snapshots.turn()) this.#ports.wake();
   }
 
   /**

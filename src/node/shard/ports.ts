@@ -28,6 +28,9 @@ export interface Disk {
    * whenever the disk makes progress, because a large request takes a long time even on a healthy disk.
    */
   oldestUnsyncedMs(nowMs: number): number;
+  /** The number of durable writes so far, and their total time until this thread processed their completion. */
+  readonly syncCount: number;
+  readonly totalSyncMs: number;
   /** Allows entries below `index` to be deleted. The implementation decides what it deletes and when. */
   dropBefore(index: number): void;
   /**
@@ -62,13 +65,18 @@ export interface SnapshotFiles {
    * next call. Throws if the file is missing or damaged.
    */
   read(index: number, offset: number, maxBytes: number): Uint8Array;
+  /**
+   * Returns true if `read` can return these bytes without waiting for the disk. Otherwise it starts to load them and
+   * the bytes after them, and the member gets a turn when they arrive.
+   */
+  readAhead(index: number, offset: number, maxBytes: number): boolean;
   /** Starts a new file, which is listed only after it is published. */
   create(index: number, term: number): SnapshotSink;
   remove(index: number): void;
 }
 
 export interface SnapshotSink {
-  /** Bytes accepted but not yet written. The writer pauses above its own limit. */
+  /** Bytes accepted but not yet written. The writer pauses above its own limit, and gets a turn after a write. */
   readonly pendingBytes: number;
   /** `bytes` may be changed afterwards. */
   write(bytes: Uint8Array): void;

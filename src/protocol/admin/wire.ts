@@ -277,7 +277,15 @@ export interface KeyspaceDigest {
   readonly digest: string;
 }
 
-/** GET /v1/snapshots: a complete and durable snapshot file. */
+/** GET /v1/snapshots. */
+export interface SnapshotList {
+  /** Ascending by index. */
+  readonly files: readonly SnapshotFile[];
+  /** The file that the member is creating, with its size so far. It may still be discarded. */
+  readonly running?: SnapshotFile;
+}
+
+/** A snapshot file. */
 export interface SnapshotFile {
   /** Index of the last log entry that the file covers. `term` is that entry's term. */
   readonly index: number;

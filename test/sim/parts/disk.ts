@@ -55,6 +55,9 @@ export class SimDisk implements Disk {
   readonly totalBytes = 1 << 30;
   freeBytes = 1 << 30;
   holdFree(): void {}
+  /** Only the pace of backups depends on these. */
+  readonly syncCount = 0;
+  readonly totalSyncMs = 0;
   /** A member never reads retained entries, so this disk keeps none. */
   readonly retainedBytes = 0;
   retain(): void {}

@@ -70,7 +70,8 @@ async function slicesOf(
   maxBytes: number,
 ): Promise<Uint8Array> {
   const slices: Uint8Array[] = [];
-  for await (const slice of snapshots.readInSlices(index, offset, maxBytes)) slices.push(slice);
+  for await (const slice of snapshots.readInSlices(index, offset, maxBytes))
+    slices.push(slice.slice());
   return Buffer.concat(slices);
 }
 

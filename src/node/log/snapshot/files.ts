@@ -11,30 +11,33 @@
  * other processes.
  */
 import path from 'node:path';
+import { SpareBuffers } from '#service/gc/spare-buffers.ts';
 import { type KeyRing, NO_KEYS } from '#node/log/cipher.ts';
 import { SnapshotDamagedError, SnapshotGoneError } from '#node/log/errors.ts';
 import { type Files, nodeFiles } from '#node/log/files.ts';
 import { TEMPORARY_SUFFIX } from '#node/log/segment.ts';
 import type { SnapshotFile, SnapshotFiles } from '#node/shard/ports.ts';
+import { FRAME_CONTENT_BYTES, snapshotName, snapshotOf } from './format.ts';
+import { ReadAhead } from './read-ahead.ts';
 import {
-  FRAME_BYTES,
-  FRAME_CONTENT_BYTES,
-  frameAt,
-  snapshotFileBytes,
-  snapshotName,
-  snapshotOf,
-} from './format.ts';
-import { checkFrames, loadFrame, openReading, type Reading, readInSlices } from './reader.ts';
+  loadFrame,
+  openReading,
+  type Reading,
+  readInSlices,
+  SLICES_BUFFER_BYTES,
+} from './reader.ts';
 import { FrameSink } from './sink.ts';
 
-/** Frames that `verify` reads at a time. */
-const VERIFY_FRAMES = 16;
+/** An empty file of this name records that a read has found damage. */
+const DAMAGE_MARKER = 'damage-found';
 
 export interface SnapshotOptions {
   /** Created if missing. */
   readonly directory: string;
-  /** Called if a file cannot be removed. Removal is retried after the next opening. */
+  /** Called if a file cannot be removed, or damage cannot be recorded. Removal is retried after the next opening. */
   readonly onError?: (error: Error) => void;
+  /** Called when a background read or write has finished. */
+  readonly onProgress?: () => void;
   /** A snapshot being written fails with ENOSPC if fewer bytes than this are free on the disk. Default 0. */
   readonly reserveBytes?: number;
   /** The encryption keys. By default there are none, and files are plaintext. */
@@ -118,6 +121,8 @@ export class SnapshotDirectory implements SnapshotFiles {
   #reading: Reading | null = null;
   /** The reused buffer that `read` returns. */
   #bytes = new Uint8Array(0);
+  readonly #ahead: ReadAhead;
+  readonly #sliceBuffers: SpareBuffers;
   /** Serializes renames and removals. */
   #names: Promise<void> = Promise.resolve();
 
@@ -129,6 +134,8 @@ export class SnapshotDirectory implements SnapshotFiles {
     this.#options = options;
     this.#list = list;
     this.#damaged = damaged;
+    this.#ahead = new ReadAhead(options.files, () => options.onProgress?.());
+    this.#sliceBuffers = new SpareBuffers(() => options.files.allocate(SLICES_BUFFER_BYTES));
   }
 
   get files(): readonly SnapshotFile[] {
@@ -145,6 +152,15 @@ export class SnapshotDirectory implements SnapshotFiles {
    * forward in small pieces reads and checks each frame once.
    */
   read(index: number, offset: number, maxBytes: number): Uint8Array {
+    try {
+      return this.#read(index, offset, maxBytes);
+    } catch (error) {
+      if (error instanceof SnapshotDamagedError) this.#recordDamage();
+      throw error;
+    }
+  }
+
+  #read(index: number, offset: number, maxBytes: number): Uint8Array {
     const reading = this.#open(index);
     const end = Math.min(offset + maxBytes, reading.header.contentBytes);
     const count = Math.max(0, end - offset);
@@ -152,27 +168,47 @@ export class SnapshotDirectory implements SnapshotFiles {
     const bytes = this.#bytes.subarray(0, count);
     for (let at = offset; at < end; ) {
       const number = Math.floor(at / FRAME_CONTENT_BYTES);
-      const content = loadFrame(this.#options.files, reading, number);
+      const loaded = this.#ahead.frame(reading.path, number);
+      const content = loadFrame(this.#options.files, reading, number, loaded);
       const from = at - number * FRAME_CONTENT_BYTES;
       const part = Math.min(content.length - from, end - at);
       bytes.set(content.subarray(from, from + part), at - offset);
       at += part;
     }
+    if (end === reading.header.contentBytes) this.#ahead.forget(reading.path);
     return bytes;
   }
 
-  /** Like {@link read}, for a remote reader. Reads do not block, and the caller owns each slice. */
+  readAhead(index: number, offset: number, maxBytes: number): boolean {
+    const file = this.#listed(index);
+    if (file === undefined) return true;
+    return this.#ahead.request(this.#pathOf(file), file.sizeBytes, offset, offset + maxBytes);
+  }
+
+  /**
+   * Like {@link read}, for a remote reader. Reads do not block, and each slice is valid until the next one is
+   * requested. A file that is not published yet must have the bytes; see {@link untilWritten}.
+   */
   async *readInSlices(
     index: number,
     offset: number,
     maxBytes: number,
   ): AsyncGenerator<Uint8Array, void, undefined> {
-    const reading = this.#openReader(index);
-    try {
-      yield* readInSlices(this.#options.files, reading, offset, maxBytes);
-    } finally {
-      this.#options.files.close(reading.file);
+    const file = this.#unfinished(index)?.written ?? this.#headerOf(index);
+    yield* readInSlices(this.#options.files, this.#sliceBuffers, file, offset, maxBytes);
+  }
+
+  /**
+   * Waits while the file at `index` is being created and does not have `bytes` of content yet, or is being published.
+   * Returns false if that is still so after `timeoutMs`.
+   */
+  async untilWritten(index: number, bytes: number, timeoutMs: number): Promise<boolean> {
+    const endMs = performance.now() + timeoutMs;
+    for (let sink = this.#unfinished(index); sink !== undefined; sink = this.#unfinished(index)) {
+      if (bytes <= (sink.written?.header.contentBytes ?? -1)) break;
+      if (!(await sink.advanced(endMs - performance.now()))) return false;
     }
+    return true;
   }
 
   create(index: number, term: number): FrameSink {
@@ -185,6 +221,7 @@ export class SnapshotDirectory implements SnapshotFiles {
       term,
       // Each sink has a unique temporary name, because an abandoned sink may still be removing its file.
       temporary: `${name}.${++this.#sinkCount}${TEMPORARY_SUFFIX}`,
+      onWritten: () => this.#options.onProgress?.(),
       adopt: (file, temporary) => this.#serialize(() => this.#adopt(file, temporary, name)),
     });
     this.#sinks.add(sink);
@@ -198,6 +235,7 @@ export class SnapshotDirectory implements SnapshotFiles {
     this.#list = this.#list.filter((file) => file.index !== index);
     if (this.#reading?.header.index === index) this.#closeReading();
     const paths = gone.map((file) => this.#pathOf(file));
+    for (const filePath of paths) this.#ahead.forget(filePath);
     if (paths.length > 0) void this.#serialize(() => this.#removeAll(paths));
   }
 
@@ -206,25 +244,16 @@ export class SnapshotDirectory implements SnapshotFiles {
    * SNAPSHOT_GONE or a system error.
    */
   async verify(index: number): Promise<void> {
-    const { files } = this.#options;
-    const reading = this.#openReader(index);
-    try {
-      const { contentBytes } = reading.header;
-      const bytes = new Uint8Array(VERIFY_FRAMES * FRAME_BYTES);
-      const end = snapshotFileBytes(contentBytes);
-      for (let at = frameAt(0); at < end; at += bytes.length) {
-        const count = await files.readAsync(
-          reading.file,
-          bytes,
-          Math.min(bytes.length, end - at),
-          at,
-        );
-        checkFrames(reading, bytes.subarray(0, count), at, Math.min(bytes.length, end - at));
-      }
-      this.#verified.add(index);
-    } finally {
-      files.close(reading.file);
-    }
+    const file = this.#headerOf(index);
+    const slices = readInSlices(this.#options.files, this.#sliceBuffers, file, 0, Infinity);
+    while ((await slices.next()).done !== true);
+    this.#verified.add(index);
+  }
+
+  /** A {@link read}, possibly by an earlier process, has found damage since all files were last known to be intact. */
+  get hasFoundDamage(): boolean {
+    const { files, directory } = this.#options;
+    return files.list(directory).includes(DAMAGE_MARKER);
   }
 
   /** Excludes damaged files from the list until the newest one is intact. Rejects with a system error. */
@@ -232,6 +261,7 @@ export class SnapshotDirectory implements SnapshotFiles {
     for (let newest = this.files.at(-1); newest !== undefined; newest = this.files.at(-1)) {
       try {
         await this.verify(newest.index);
+        if (this.#damaged.length === 0) this.#options.files.remove(this.#markerPath);
         return;
       } catch (error) {
         if (!(error instanceof SnapshotDamagedError)) throw error;
@@ -251,6 +281,11 @@ export class SnapshotDirectory implements SnapshotFiles {
     } finally {
       files.close(reading.file);
     }
+  }
+
+  /** Records that this process has verified all files in another way. */
+  trustAll(): void {
+    for (const { index } of this.#list) this.#verified.add(index);
   }
 
   /** Removes a damaged file from the list. */
@@ -311,6 +346,36 @@ export class SnapshotDirectory implements SnapshotFiles {
     }
   }
 
+  get #markerPath(): string {
+    return path.join(this.#options.directory, DAMAGE_MARKER);
+  }
+
+  /** The marker needs no sync: if it is lost, the next read finds the damage again. */
+  #recordDamage(): void {
+    const { files, onError } = this.#options;
+    try {
+      files.close(files.create(this.#markerPath));
+    } catch (error) {
+      onError?.(error as Error);
+    }
+  }
+
+  #listed(index: number): SnapshotFile | undefined {
+    return this.#list.find((candidate) => candidate.index === index);
+  }
+
+  /** Returns the newest sink for `index`, unless the file is published. */
+  #unfinished(index: number): FrameSink | undefined {
+    if (this.#listed(index) !== undefined) return undefined;
+    return [...this.#sinks].findLast((sink) => sink.index === index && !sink.isOver);
+  }
+
+  #headerOf(index: number): Pick<Reading, 'header' | 'path'> {
+    const reading = this.#openReader(index);
+    this.#options.files.close(reading.file);
+    return reading;
+  }
+
   #pathOf(file: SnapshotFile): string {
     return path.join(this.#options.directory, snapshotName(file.index, file.term));
   }
@@ -323,7 +388,7 @@ export class SnapshotDirectory implements SnapshotFiles {
   }
 
   #openReader(index: number): Reading {
-    const file = this.#list.find((candidate) => candidate.index === index);
+    const file = this.#listed(index);
     if (file === undefined) throw new SnapshotGoneError(index);
     return openReading(this.#options, this.#pathOf(file), file);
   }

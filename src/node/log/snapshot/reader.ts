@@ -2,8 +2,8 @@
  * Reads snapshot files. Their content is stored in frames (64 KiB blocks with their own checksums; ../FORMAT.md §9),
  * and every frame is verified before any of its bytes are returned.
  */
-import { invariant } from '#base/invariant.ts';
 import { countTransientBytes } from '#service/gc/collect.ts';
+import type { SpareBuffers } from '#service/gc/spare-buffers.ts';
 import type { KeyRing } from '#node/log/cipher.ts';
 import { SnapshotDamagedError } from '#node/log/errors.ts';
 import type { Files } from '#node/log/files.ts';
@@ -18,8 +18,10 @@ import {
   snapshotFileBytes,
 } from './format.ts';
 
-/** Frames that {@link readInSlices} has in memory at a time. */
+/** The frames that {@link readInSlices} reads at a time, which hold 1 MiB of content at any offset, and that it yields. */
+const BUFFER_FRAMES = 18;
 const SLICE_FRAMES = 4;
+export const SLICES_BUFFER_BYTES = BUFFER_FRAMES * FRAME_BYTES;
 
 /** A file open for reading, and the last frame read from it. */
 export interface Reading {
@@ -67,71 +69,96 @@ function frameBytes(header: SnapshotHeader, number: number): number {
   return Math.min(FRAME_BYTES, snapshotFileBytes(header.contentBytes) - frameAt(number));
 }
 
-/** The content of frame `number`, checked. */
-export function loadFrame(files: Files, reading: Reading, number: number): Uint8Array {
+/**
+ * The content of frame `number`, checked.
+ * @param loaded the frame's bytes, if they were read ahead.
+ */
+export function loadFrame(
+  files: Files,
+  reading: Reading,
+  number: number,
+  loaded: Uint8Array | null = null,
+): Uint8Array {
   if (reading.number === number) return reading.content;
   reading.number = -1;
-  const { header, file } = reading;
-  const frame = reading.frame.subarray(0, frameBytes(header, number));
-  const at = frameAt(number);
-  const count = files.read(file, frame, 0, frame.length, at);
-  const content = count === frame.length ? openFrame(frame, number, header) : null;
-  if (content === null) {
-    throw new SnapshotDamagedError(reading.path, at, 'this part of the snapshot is damaged');
-  }
+  const { header, file, frame } = reading;
+  if (loaded !== null) frame.set(loaded);
+  const count =
+    loaded?.length ?? files.read(file, frame, 0, frameBytes(header, number), frameAt(number));
+  reading.content = contentOf(reading, frame.subarray(0, count), number);
   reading.number = number;
-  reading.content = content;
-  return content;
-}
-
-/** Checks the frames in `bytes`, which were read from file offset `start` and should be `expected` bytes. */
-export function checkFrames(
-  reading: Reading,
-  bytes: Uint8Array,
-  start: number,
-  expected: number,
-): void {
-  for (let at = 0; at < expected; at += FRAME_BYTES) {
-    const frame = bytes.subarray(at, Math.min(at + FRAME_BYTES, expected));
-    const number = (start - SNAPSHOT_HEADER_BYTES + at) / FRAME_BYTES;
-    invariant(Number.isInteger(number), 'reads must be aligned to frames');
-    const short = frame.length < frameBytes(reading.header, number);
-    if (short || openFrame(frame, number, reading.header) === null) {
-      const what = 'this part of the snapshot is damaged';
-      throw new SnapshotDamagedError(reading.path, start + at, what);
-    }
-  }
+  return reading.content;
 }
 
 /**
- * Yields bytes [offset, offset + maxBytes) of the content, or fewer at its end, in slices of at most one frame. Each
- * slice takes about 0.1 ms of CPU time, and disk reads do not block. Throws {@link SnapshotDamagedError}.
+ * Yields bytes [offset, offset + maxBytes) of the content, or fewer at its end, in slices that take about 0.2 ms of CPU
+ * time. Each slice is valid until the next one is requested. Disk reads do not block. Throws
+ * {@link SnapshotDamagedError}.
+ * @param buffers of {@link SLICES_BUFFER_BYTES}, from `files.allocate`.
  */
 export async function* readInSlices(
   files: Files,
-  { header, file, path }: Reading,
+  buffers: SpareBuffers,
+  { header, path }: Pick<Reading, 'header' | 'path'>,
   offset: number,
   maxBytes: number,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const end = Math.min(offset + maxBytes, header.contentBytes);
-  const fileEnd = snapshotFileBytes(header.contentBytes);
-  for (let at = offset; at < end; ) {
-    const first = Math.floor(at / FRAME_CONTENT_BYTES);
-    const last = Math.min(first + SLICE_FRAMES, Math.ceil(end / FRAME_CONTENT_BYTES));
-    const bytes = new Uint8Array(Math.min(frameAt(last), fileEnd) - frameAt(first));
-    countTransientBytes(bytes.length);
-    const count = await files.readAsync(file, bytes, bytes.length, frameAt(first));
-    for (let number = first; number < last; number++) {
-      const from = frameAt(number) - frameAt(first);
-      const frame = bytes.subarray(from, from + FRAME_BYTES);
-      const content = count === bytes.length ? openFrame(frame, number, header) : null;
-      if (content === null) {
-        const what = 'this part of the snapshot is damaged';
-        throw new SnapshotDamagedError(path, frameAt(number), what);
+  const file = files.openUncached(path);
+  const buffer = buffers.take();
+  try {
+    for (let at = offset; at < end; ) {
+      const first = Math.floor(at / FRAME_CONTENT_BYTES);
+      const last = Math.min(first + BUFFER_FRAMES, Math.ceil(end / FRAME_CONTENT_BYTES));
+      const count = await files.readAsync(
+        file,
+        buffer,
+        (last - first) * FRAME_BYTES,
+        frameAt(first),
+      );
+      for (let number = first; number < last; number += SLICE_FRAMES) {
+        const from = (number - first) * FRAME_BYTES;
+        const to = Math.min(number + SLICE_FRAMES, last);
+        const content = joinFrames({ header, path }, buffer.subarray(from, count), number, to);
+        const start = number * FRAME_CONTENT_BYTES;
+        yield content.subarray(at - start, end - start);
+        at = Math.min(start + content.length, end);
       }
-      const start = number * FRAME_CONTENT_BYTES;
-      yield content.subarray(at - start, end - start);
-      at = Math.min(start + content.length, end);
     }
+  } finally {
+    files.close(file);
   }
+  // A reader that leaves early may still use the last slice.
+  buffers.give(buffer);
+}
+
+/** Verifies the frames [first, last) at the start of `bytes`, and joins their content there. */
+function joinFrames(
+  reading: Pick<Reading, 'header' | 'path'>,
+  bytes: Uint8Array,
+  first: number,
+  last: number,
+): Uint8Array {
+  let length = 0;
+  for (let number = first; number < last; number++) {
+    const content = contentOf(reading, bytes.subarray((number - first) * FRAME_BYTES), number);
+    bytes.set(content, length);
+    length += content.length;
+  }
+  // Decryption allocates.
+  if (reading.header.cipher !== null) countTransientBytes(length);
+  return bytes.subarray(0, length);
+}
+
+/** Verifies frame `number` at the start of `bytes`, and returns its content. */
+function contentOf(
+  { header, path }: Pick<Reading, 'header' | 'path'>,
+  bytes: Uint8Array,
+  number: number,
+): Uint8Array {
+  const length = frameBytes(header, number);
+  const content =
+    bytes.length < length ? null : openFrame(bytes.subarray(0, length), number, header);
+  if (content !== null) return content;
+  throw new SnapshotDamagedError(path, frameAt(number), 'this part of the snapshot is damaged');
 }

@@ -1,7 +1,7 @@
 /**
  * Writes a new snapshot file. Incoming bytes are split into frames (64 KiB blocks with their own checksums;
- * ../FORMAT.md §9) and written to a temporary file in the background, one write at a time. The header, which contains
- * the content length, is written last. The file is then synced and renamed.
+ * ../FORMAT.md §9) and written to a temporary file in the background, one write at a time and past the page cache if
+ * possible. The header, which contains the content length, is written last. The file is then synced and renamed.
  *
  * A failure discards only this file. Writing also fails if it reaches the disk space that is reserved for the log, so
  * that the log can continue.
@@ -9,6 +9,7 @@
 import { randomInt } from 'node:crypto';
 import path from 'node:path';
 import { invariant } from '#base/invariant.ts';
+import { SpareBuffers } from '#service/gc/spare-buffers.ts';
 import type { KeyRing } from '#node/log/cipher.ts';
 import { DiskReservedError } from '#node/log/errors.ts';
 import type { Files } from '#node/log/files.ts';
@@ -29,8 +30,6 @@ const SYNC_BYTES = 4 << 20;
 /** Frames per write. Each write takes one event-loop iteration, and a busy member has only a few hundred per second. */
 const RUN_FRAMES = 16;
 const RUN_BYTES = RUN_FRAMES * FRAME_BYTES;
-/** The number of run buffers kept for reuse, which is the most that are queued during a keyspace scan. */
-const SPARE_RUNS = 4;
 
 /** The dependencies and settings of a sink. */
 export interface SinkOptions {
@@ -42,6 +41,8 @@ export interface SinkOptions {
   readonly term: number;
   /** The path of the file until it is published. */
   readonly temporary: string;
+  /** Called after each write. */
+  readonly onWritten: () => void;
   /** Durably renames the synced file to its final name. */
   readonly adopt: (file: SnapshotFile, temporary: string) => Promise<void>;
 }
@@ -54,12 +55,17 @@ export class FrameSink implements SnapshotSink {
   #done: ((error: Error | null) => void) | null = null;
   #wake: (() => void) | null = null;
   /** The consecutive frames for the next write, and their length so far. */
-  #run: Uint8Array = new Uint8Array(RUN_BYTES);
+  #run: Uint8Array;
   #filled = 0;
   #sealedFrames = 0;
   /** Full runs that wait to be written, oldest first. */
   readonly #waiting: Uint8Array[] = [];
-  readonly #spare: Uint8Array[] = [];
+  readonly #spares: SpareBuffers;
+  #writtenFrames = 0;
+  /** Readers of the unfinished file that wait for the next write, or for the end. */
+  readonly #watchers = new Set<(hasAdvanced: boolean) => void>();
+  /** The file is published or discarded. */
+  isOver = false;
   #contentBytes = 0;
   #unsynced = 0;
   /** Resolves when the file is published or discarded. Rejects if `done` throws. */
@@ -68,7 +74,34 @@ export class FrameSink implements SnapshotSink {
   constructor(options: SinkOptions) {
     this.#options = options;
     this.#protection = { salt: randomInt(2 ** 32), cipher: options.keys.newCipher() };
+    this.#spares = new SpareBuffers(() => options.files.allocate(RUN_BYTES));
+    this.#run = this.#spares.take();
     this.finished = this.#work();
+  }
+
+  get index(): number {
+    return this.#options.index;
+  }
+
+  /** The path and a header for the frames written so far; null once the file is being published or discarded. */
+  get written(): { readonly path: string; readonly header: SnapshotHeader } | null {
+    if (this.#state !== 'open' || this.#error !== null) return null;
+    const { index, term, temporary } = this.#options;
+    const contentBytes = this.#writtenFrames * FRAME_CONTENT_BYTES;
+    return { path: temporary, header: { index, term, contentBytes, ...this.#protection } };
+  }
+
+  /** Resolves with true after the next write or when the sink {@link isOver}, or with false after the timeout. */
+  advanced(timeoutMs: number): Promise<boolean> {
+    return new Promise((resolve) => {
+      const watcher = (hasAdvanced: boolean): void => {
+        clearTimeout(timer);
+        this.#watchers.delete(watcher);
+        resolve(hasAdvanced);
+      };
+      const timer = setTimeout(watcher, Math.max(1, timeoutMs), false);
+      this.#watchers.add(watcher);
+    });
   }
 
   /** See {@link SnapshotSink}. A run of frames that is not full yet (less than 1 MiB) is not counted. */
@@ -123,7 +156,7 @@ export class FrameSink implements SnapshotSink {
 
   #runFull(): void {
     this.#waiting.push(this.#run);
-    this.#run = this.#spare.pop() ?? new Uint8Array(RUN_BYTES);
+    this.#run = this.#spares.take();
     this.#filled = 0;
     this.#resume();
   }
@@ -149,6 +182,8 @@ export class FrameSink implements SnapshotSink {
     }
     // If removal fails now, the file is removed at the next opening.
     if (!published) await files.removeAsync(temporary).catch(() => {});
+    this.isOver = true;
+    this.#notifyWatchers();
     if (this.#state === 'publishing') this.#notifyDone();
   }
 
@@ -159,7 +194,8 @@ export class FrameSink implements SnapshotSink {
     try {
       if (!(await this.#writeFrames(file))) return false;
       const header = { index, term, contentBytes: this.#contentBytes, ...this.#protection };
-      await files.writeAsync(file, encodeSnapshotHeader(header), SNAPSHOT_HEADER_BYTES, 0);
+      this.#run.set(encodeSnapshotHeader(header));
+      await files.writeAsync(file, this.#run, SNAPSHOT_HEADER_BYTES, 0);
       await files.syncAsync(file);
       return true;
     } finally {
@@ -169,18 +205,19 @@ export class FrameSink implements SnapshotSink {
 
   /** Writes frames as they arrive. Returns true when the content is complete, or false if the sink was abandoned. */
   async #writeFrames(file: number): Promise<boolean> {
-    for (let number = 0; ; ) {
+    for (;;) {
       if (this.#state === 'abandoned') return false;
       if (this.#waiting.length > 0) {
         const [run] = this.#waiting;
-        await this.#writeRun(file, run, number);
-        number += RUN_FRAMES;
+        await this.#writeRun(file, run);
+        this.#writtenFrames += RUN_FRAMES;
         this.#waiting.shift();
-        if (this.#spare.length < SPARE_RUNS) this.#spare.push(run);
+        this.#spares.give(run);
+        this.#notifyWatchers();
+        this.#options.onWritten();
       } else if (this.#state === 'publishing') {
         if (this.#filled % FRAME_BYTES !== 0) this.#sealLastFrame();
-        if (this.#filled > 0)
-          await this.#writeRun(file, this.#run.subarray(0, this.#filled), number);
+        if (this.#filled > 0) await this.#writeLastRun();
         return true;
       } else {
         await new Promise<void>((resolve) => {
@@ -190,10 +227,21 @@ export class FrameSink implements SnapshotSink {
     }
   }
 
-  /** Writes consecutive frames, starting with frame number `first`. */
-  async #writeRun(file: number, run: Uint8Array, first: number): Promise<void> {
+  /** The last run can have any length, which direct I/O does not allow. It therefore needs its own descriptor. */
+  async #writeLastRun(): Promise<void> {
+    const { files, temporary } = this.#options;
+    const file = files.open(temporary);
+    try {
+      await this.#writeRun(file, this.#run.subarray(0, this.#filled));
+    } finally {
+      files.close(file);
+    }
+  }
+
+  /** Writes the next frames. */
+  async #writeRun(file: number, run: Uint8Array): Promise<void> {
     const { files } = this.#options;
-    await files.writeAsync(file, run, run.length, frameAt(first));
+    await files.writeAsync(file, run, run.length, frameAt(this.#writtenFrames));
     this.#unsynced += run.length;
     if (this.#unsynced < SYNC_BYTES) return;
     this.#unsynced = 0;
@@ -206,6 +254,10 @@ export class FrameSink implements SnapshotSink {
     const { files, temporary, reserveBytes } = this.#options;
     const { freeBytes } = await files.spaceAsync(path.dirname(temporary));
     if (freeBytes < reserveBytes) throw new DiskReservedError(temporary, reserveBytes);
+  }
+
+  #notifyWatchers(): void {
+    for (const watcher of this.#watchers) watcher(true);
   }
 
   #notifyDone(): void {

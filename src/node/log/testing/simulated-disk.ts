@@ -164,6 +164,10 @@ export class SimulatedDisk implements Files {
     return this.#opened(this.#inode(name));
   }
 
+  openUncached(name: string): number {
+    return this.open(name);
+  }
+
   close(file: number): void {
     if (!this.#open.delete(file)) throw systemError('EBADF', String(file));
   }

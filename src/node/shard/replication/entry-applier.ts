@@ -180,6 +180,7 @@ export class EntryApplier {
   }
 
   #runRestore(restore: Restore): boolean {
+    if (!restore.isReady()) return false;
     const head = restore.step();
     if (head === null) return true;
     this.#restore = null;

@@ -48,6 +48,7 @@ const RESTED_FREE_FRACTION = 1 / 8;
 export interface CheckpointOwner {
   readonly settings: Settings | null;
   readonly vectors: VectorStore;
+  readonly host: { readonly statistics: { readonly processed: number } };
   /** The format level that the log, and therefore a snapshot, may use. */
   readonly formatLevel: number;
   /** The member is the primary and runs commands. */
@@ -102,6 +103,8 @@ export class Checkpoints {
     const ends = { settledIndex, spaceIsShort, holdsTwo, logIsShort, keyspaceDiffers };
     const sizes = {
       logBytes: () => parts.applier.bytesSinceCheckpoint,
+      commandCount: () => owner.host.statistics.processed,
+      disk: ports.disk,
       freeBytes: () => Math.min(ports.disk.freeBytes, raft.minFreeBytes()),
     };
     this.snapshots = new Snapshots(

@@ -3,11 +3,11 @@
  * needs it if the leader has compacted entries that the member lacks, or if its keyspace differs from the primary's.
  * Chunks are verified as they arrive, and the file gets its final name only when it is complete, valid and durable.
  *
- * One chunk is requested at a time, and requested again on a timeout. If the source lacks the file, stops responding or
+ * Chunks are accepted in order, and requested again on a timeout. If the source lacks the file, stops responding or
  * sends corrupt data, the fetch restarts at the next member. It restarts from offset 0, because members store the same
  * keys in different orders. After all members have failed, the fetch is abandoned, and the caller starts another one
- * later. Unless the member needs the file to catch up with the leader, it pauses between chunks to leave capacity for
- * other work.
+ * later. A member that needs the file to catch up with the leader keeps several chunks in flight. Any other requests
+ * one at a time, and pauses between them while the shard has clients.
  */
 import { ByteWriter } from '#base/bytes.ts';
 import {
@@ -20,11 +20,10 @@ import type { SnapshotHead } from '#storage/snapshot/format.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { encodeSnapshotFrame, type SnapshotFrame } from './frames.ts';
 
-/**
- * The chunk size. With one chunk in flight, it bounds the throughput per round trip. It is small enough that the sender
- * does not stall its clients and that network buffers are reused.
- */
+/** The chunk size. It is small enough that the sender does not stall its clients and that network buffers are reused. */
 const PIECE_BYTES = 256 << 10;
+/** The bytes in flight in a fetch that is not paced. They bound the throughput per round trip. */
+const WINDOW_BYTES = 4 * PIECE_BYTES;
 /** No chunk is requested while more than this is received but not written. */
 const MAX_PENDING_BYTES = 8 << 20;
 /** The timeout for a chunk, and the number of attempts before the next member is tried. */
@@ -36,6 +35,8 @@ type Piece = Extract<SnapshotFrame, { type: 'piece' }>;
 export interface FetchPorts {
   readonly files: SnapshotFiles;
   readonly peers: Peers;
+  /** Returns true if the member sees no work of clients. */
+  readonly isIdle: (nowMs: number) => boolean;
 }
 
 /** A file that was fetched completely and is durable. */
@@ -62,8 +63,11 @@ export class SnapshotFetch {
   #askedMs = -Infinity;
   /** A paced fetch pauses until this time. */
   #restsUntilMs = -Infinity;
-  #waiting = false;
+  /** The offsets up to which chunks are received and requested. */
   #offset = 0;
+  #askedOffset = 0;
+  /** The size of the source's file; 0 until its first chunk. */
+  #sizeBytes = 0;
   #reader: SnapshotReader | null = null;
   #sink: SnapshotSink | null = null;
   #publishing = false;
@@ -92,8 +96,10 @@ export class SnapshotFetch {
 
   tick(nowMs: number): void {
     if (this.#publishing) return;
-    if (this.#waiting && nowMs - this.#askedMs < PIECE_TIMEOUT_MS) return;
-    if (this.#waiting && ++this.#tries >= TRIES) this.#source = '';
+    if (this.#waiting && nowMs - this.#askedMs >= PIECE_TIMEOUT_MS) {
+      this.#askedOffset = this.#offset;
+      if (++this.#tries >= TRIES) this.#source = '';
+    }
     this.#ask(nowMs);
   }
 
@@ -112,19 +118,25 @@ export class SnapshotFetch {
     this.#publishing = true;
   }
 
+  get #waiting(): boolean {
+    return this.#source !== '' && this.#askedOffset > this.#offset;
+  }
+
   #ask(nowMs: number): void {
-    this.#waiting = false;
-    if (this.paced && nowMs < this.#restsUntilMs) return;
+    if (this.paced && nowMs < this.#restsUntilMs && !this.#ports.isIdle(nowMs)) return;
     if ((this.#sink?.pendingBytes ?? 0) > MAX_PENDING_BYTES) return;
     if (this.#source === '' && !this.#startOver()) return;
     const frame = this.#frame;
-    frame.clear();
     const { index } = this;
-    const offset = this.#offset;
-    encodeSnapshotFrame({ type: 'request', index, offset, maxBytes: PIECE_BYTES }, frame);
-    this.#ports.peers.send(this.#source, PEER_FRAME_SNAPSHOT, frame.written);
-    this.#waiting = true;
-    this.#askedMs = nowMs;
+    const windowEnd = this.paced ? 0 : Math.min(this.#offset + WINDOW_BYTES, this.#sizeBytes);
+    while (!this.#waiting || this.#askedOffset < windowEnd) {
+      const offset = this.#askedOffset;
+      frame.clear();
+      encodeSnapshotFrame({ type: 'request', index, offset, maxBytes: PIECE_BYTES }, frame);
+      this.#ports.peers.send(this.#source, PEER_FRAME_SNAPSHOT, frame.written);
+      this.#askedOffset += PIECE_BYTES;
+      this.#askedMs = nowMs;
+    }
   }
 
   /** Restarts at the next member. If all have been tried, abandons the fetch and returns false. */
@@ -138,6 +150,8 @@ export class SnapshotFetch {
     this.#source = sources[this.#sourceNumber];
     this.#tries = 0;
     this.#offset = 0;
+    this.#askedOffset = 0;
+    this.#sizeBytes = 0;
     this.#sink?.abandon();
     this.#sink = null;
     this.#reader = new SnapshotReader(null);
@@ -147,10 +161,10 @@ export class SnapshotFetch {
   #take(piece: Piece, nowMs: number): void {
     const reader = this.#reader;
     if (reader === null) return;
-    this.#waiting = false;
+    this.#sizeBytes = piece.sizeBytes;
     this.#tries = 0;
     this.progressMs = nowMs;
-    // The pause is never 0, so the next request is sent at the next tick at the earliest.
+    // The pause is never 0, so it lasts at least until the next tick.
     this.#restsUntilMs = nowMs + Math.max(1, nowMs - this.#askedMs);
     try {
       reader.push(piece.bytes);

@@ -35,6 +35,13 @@ export class Restore {
     this.#vectors = vectors;
   }
 
+  /** Returns false while the next slice is being read from disk. The member gets a turn when it has arrived. */
+  isReady(): boolean {
+    return (
+      this.#keyspace === null || this.#files.readAhead(this.file.index, this.#offset, SLICE_BYTES)
+    );
+  }
+
   /**
    * Loads one slice. Returns the file's header after the last slice, and null before. Throws SNAPSHOT_CORRUPT or a disk
    * error, in which case the keyspace is partially loaded.

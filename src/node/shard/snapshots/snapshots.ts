@@ -17,37 +17,29 @@
  * - A scan is abandoned when the keyspace may no longer match the log: at a step-down, and when the keyspace is
  *   rebuilt.
  */
-import { ByteWriter } from '#base/bytes.ts';
 import type { Clock } from '#base/clock.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { SnapshotMeta } from '#node/raft/snapshot.ts';
 import { MissedTicks } from '#node/shard/missed-ticks.ts';
-import { type Peers, PEER_FRAME_SNAPSHOT } from '#node/shard/ports.ts';
-import type { SnapshotFile, SnapshotFiles, SnapshotSink } from '#node/shard/ports.ts';
+import type { Peers, SnapshotFile, SnapshotFiles, SnapshotSink } from '#node/shard/ports.ts';
 import type { FormatNegotiation } from '#node/shard/replication/format-negotiation.ts';
 import type { CheckpointDigest } from '#storage/feed/payload.ts';
-import { readVersion, type SnapshotHead } from '#storage/snapshot/format.ts';
+import type { SnapshotHead } from '#storage/snapshot/format.ts';
 import { SnapshotWriter } from '#storage/snapshot/writer.ts';
 import type { VectorStore } from '#engine/vectors/store.ts';
 import { type Fetched, SnapshotFetch } from './fetch.ts';
-import { decodeSnapshotFrame, encodeSnapshotFrame, type SnapshotFrame } from './frames.ts';
-import { SnapshotPace } from './pace.ts';
+import { decodeSnapshotFrame } from './frames.ts';
+import { type Load, SnapshotPace } from './pace.ts';
+import { SnapshotServer } from './serve.ts';
 
-/** The time and record limits of the scan in one tick. */
-const SCAN_SLICE_MS = 2;
-const YIELDING_SLICE_MS = 0.2;
+/** The records between two checks of the time, and the most in one slice. */
 const SCAN_RECORDS = 128;
 const SCAN_RECORDS_IN_TICK = 20_000;
-/** An awaited scan continues after each tick, with one slice in each of the next event-loop iterations. */
-const EXTRA_SLICES = 6;
-const EXTRA_SLICE_MS = 1;
 /** A scan does not yield while more deleted data than this waits to be freed. */
 const MAX_DEAD_BYTES = 1 << 20;
 /** The scan pauses while more than this is encoded but not written. */
 const MAX_PENDING_BYTES = 4 << 20;
-/** How long a file is kept after another member last read from it. */
-const READ_LATELY_MS = 10_000;
-/** The same for a reader outside the cluster, such as a backup job. It needs only the file, not the log. */
+/** How long a file is kept for a reader outside the cluster, such as a backup job. It does not need the log. */
 const HELD_MS = 60_000;
 /** A fetch without progress for this long can be replaced by a fetch of another file. */
 const FETCH_STUCK_MS = 5000;
@@ -58,7 +50,7 @@ const KEPT_FILES = 2;
 /** The header fields that describe the state at a checkpoint. */
 export type CheckpointHead = Omit<SnapshotHead, 'clusterId' | 'shard' | 'libraries' | 'scripts'>;
 
-export interface SnapshotsOptions {
+export interface SnapshotsOptions extends Load {
   readonly clusterId: string;
   readonly shard: string;
   /** Null on a log member: it fetches its files. */
@@ -76,8 +68,6 @@ export interface SnapshotsOptions {
   readonly holdsTwo: () => boolean;
   /** The log will soon run out of space, so less of it is kept. */
   readonly logIsShort: () => boolean;
-  /** The bytes of log that were applied since the last checkpoint. */
-  readonly logBytes: () => number;
   /** The least free disk space of any voter that this member knows about. */
   readonly freeBytes: () => number;
   /** The keyspace differs from the primary's, so the next file is fetched instead of created. */
@@ -121,18 +111,18 @@ interface Making {
 export class Snapshots {
   readonly #options: SnapshotsOptions;
   readonly #missed = new MissedTicks();
-  readonly #pace = new SnapshotPace();
+  readonly #pace: SnapshotPace;
+  /** The slices of the scan that remain until the next tick, and their length. */
   #extraSlices = 0;
+  #sliceMs = 0;
   readonly #events: SnapshotsEvents;
-  readonly #frame = new ByteWriter();
+  readonly #server: SnapshotServer;
   #making: Making | null = null;
   /** The newest digest that was committed. */
   #digest: CheckpointDigest = { index: 0, digest: '' };
   #fetch: SnapshotFetch | null = null;
   /** The earliest time at which a log member may fetch the file for that digest. */
   #fetchAtMs = -Infinity;
-  /** By memberId: the file that the member is fetching from this one, and the time of its last request. */
-  readonly #readers = new Map<string, { readonly index: number; readonly askedMs: number }>();
   /** By snapshot index: the time until which the file is kept for a reader outside the cluster. */
   readonly #heldUntilMs = new Map<number, number>();
   /** The wall-clock time of the last snapshot created since startup, in seconds since the epoch; 0 for none. */
@@ -148,6 +138,18 @@ export class Snapshots {
   constructor(options: SnapshotsOptions, events: SnapshotsEvents) {
     this.#options = options;
     this.#events = events;
+    this.#pace = new SnapshotPace(options);
+    this.#server = new SnapshotServer(options, {
+      released: () => this.#retain(),
+      unreadable: (index, reason) => this.lose(index, reason),
+    });
+  }
+
+  /** The file that is being created from the keyspace, with its size so far; null if there is none. */
+  get running(): SnapshotFile | null {
+    if (this.#making === null) return null;
+    const { index, term } = this.#making.head;
+    return { index, term, sizeBytes: this.#making.sizeBytes() };
   }
 
   /** A scan is in progress, or has finished and waits for its digest. */
@@ -256,6 +258,10 @@ export class Snapshots {
 
   /** Deletes the file at `index`, which has become unreadable. */
   lose(index: number, reason: string): void {
+    if (this.#making?.head.index === index) {
+      this.abandon(reason);
+      return;
+    }
     this.#events.discarded(index, reason);
     this.#options.files.remove(index);
     this.#events.damaged();
@@ -271,33 +277,43 @@ export class Snapshots {
     this.#startFetch(meta.index, from, nowMs);
   }
 
-  /** Speeds up the scan for a moment, unless a file already covers `index`. The caller repeats this while it waits. */
+  /**
+   * Records that a backup job waits for a file that covers `index`, unless one exists. The job repeats this while it
+   * waits and downloads. The scan then takes the pace of a backup, and a log member postpones its fetch.
+   */
   expedite(index: number): void {
     if (index > (this.newest?.index ?? 0)) this.#pace.awaited(this.#options.clock.monotonicMs());
   }
 
-  /** Continues an awaited scan between ticks. Returns true if it needs another event-loop iteration. */
-  scanMore(): boolean {
+  /** Returns the milliseconds to wait before the next `bytes` are sent to a backup job. */
+  downloadPauseMs(bytes: number): number {
+    return this.#pace.downloadPauseMs(this.#options.clock.monotonicMs(), bytes);
+  }
+
+  /** Continues the work between ticks. Returns true if it needs another event-loop iteration. */
+  turn(): boolean {
     const making = this.#making;
+    if (this.#server.hasWaiting) this.#server.answerLoaded(this.#options.clock.monotonicMs());
     if (this.#extraSlices === 0 || making?.state !== 'scanning') return false;
+    if (making.sink.pendingBytes > MAX_PENDING_BYTES) return false;
     this.#extraSlices--;
-    this.#scanSlice(making, EXTRA_SLICE_MS, SCAN_RECORDS_IN_TICK);
+    this.#scanSlice(making, this.#sliceMs, SCAN_RECORDS_IN_TICK);
     return this.#extraSlices > 0;
   }
 
   tick(nowMs: number): void {
-    this.#pace.observe(nowMs, this.#options.logBytes());
+    this.#pace.observe(nowMs);
     if (this.#making?.state === 'scanning') this.#scan(this.#making, nowMs);
     if (this.#options.settledIndex() >= this.#digest.index) this.#useDigest(nowMs);
     this.#fetch?.tick(nowMs);
-    if (this.#readers.size > 0) this.#forgetReaders(nowMs);
+    this.#server.tick(nowMs);
     if (this.#heldUntilMs.size > 0) this.#releaseHolds(nowMs);
   }
 
   /** A frame from another member arrived. */
   receive(from: string, bytes: Uint8Array, nowMs: number): void {
     const frame = decodeSnapshotFrame(bytes);
-    if (frame.type === 'request') this.#answer(from, frame, nowMs);
+    if (frame.type === 'request') this.#server.receive(from, frame, nowMs);
     else this.#fetch?.receive(from, frame, nowMs);
   }
 
@@ -313,9 +329,9 @@ export class Snapshots {
       return;
     }
     const ticks = this.#missed.take(clock.monotonicMs());
-    const pace = this.#pace.of(nowMs, making.sizeBytes(), this.#needsSpace);
-    this.#extraSlices = pace === 'awaited' ? EXTRA_SLICES : 0;
-    const sliceMs = pace === 'yielding' ? YIELDING_SLICE_MS : SCAN_SLICE_MS;
+    const { sliceMs, slices } = this.#pace.of(nowMs, making.sizeBytes(), this.#needsSpace);
+    this.#extraSlices = ticks * (slices - 1);
+    this.#sliceMs = sliceMs;
     this.#scanSlice(making, ticks * sliceMs, ticks * SCAN_RECORDS_IN_TICK);
     if (making.state === 'scanning') this.#missed.leftOver(clock.monotonicMs());
   }
@@ -350,9 +366,13 @@ export class Snapshots {
   /** Publishes or fetches the snapshot for the committed digest. Its checkpoint must be on this member's disk. */
   #useDigest(nowMs: number): void {
     this.#publishIfConfirmed();
+    if (this.#making?.state === 'scanned' && this.#making.head.index < this.#digest.index)
+      this.#abandonMaking('superseded by a later checkpoint');
     const makesFiles = this.#options.keyspace !== null && !this.#options.keyspaceDiffers();
     if (makesFiles || !this.#lacksFile) return;
     if (this.#fetch !== null || nowMs < this.#fetchAtMs) return;
+    const canWait = this.#options.keyspace === null && !this.#options.logIsShort();
+    if (canWait && this.#pace.isAwaited(nowMs)) return;
     this.#startFetch(this.#digest.index, null, nowMs);
   }
 
@@ -408,7 +428,7 @@ export class Snapshots {
       return from === null ? known : [from, ...known.filter((id) => id !== from)];
     };
     this.#freeSpace();
-    const ports = { files, peers };
+    const ports = { files, peers, isIdle: (atMs: number) => this.#pace.isIdle(atMs) };
     const fetch = new SnapshotFetch(index, sources, ports, paced, nowMs, (fetched, reason) => {
       this.#fetch = null;
       if (fetched === null) {
@@ -450,20 +470,12 @@ export class Snapshots {
     const { files } = this.#options;
     const all = files.files;
     if (all.length < count) return;
-    let kept = Math.min(all[all.length - count].index, this.#events.droppable());
-    for (const { index } of this.#readers.values()) kept = Math.min(kept, index);
+    const { oldestReadIndex } = this.#server;
+    const kept = Math.min(all[all.length - count].index, this.#events.droppable(), oldestReadIndex);
     for (const { index } of all) {
       if (index < kept && !this.#heldUntilMs.has(index)) files.remove(index);
     }
     this.#events.compact(kept);
-  }
-
-  #forgetReaders(nowMs: number): void {
-    for (const [memberId, { askedMs }] of this.#readers) {
-      if (nowMs - askedMs <= READ_LATELY_MS) continue;
-      this.#readers.delete(memberId);
-      this.#retain();
-    }
   }
 
   /** Releases the expired holds of readers outside the cluster, or all holds if disk space is low. */
@@ -473,41 +485,6 @@ export class Snapshots {
       if (!all && nowMs <= untilMs) continue;
       this.#heldUntilMs.delete(index);
       this.#retain();
-    }
-  }
-
-  #answer(
-    from: string,
-    { index, offset, maxBytes }: Extract<SnapshotFrame, { type: 'request' }>,
-    nowMs: number,
-  ): void {
-    const { files, peers, formatNegotiation } = this.#options;
-    const file = files.files.find((candidate) => candidate.index === index);
-    let bytes = file === undefined ? null : this.#read(file, offset, maxBytes);
-    // Snapshot version N requires format level N - 1. A member that is refused the first chunk requests no more.
-    if (bytes !== null && offset === 0 && !formatNegotiation.reads(from, readVersion(bytes) - 1))
-      bytes = null;
-    const frame = this.#frame;
-    frame.clear();
-    if (file === undefined || bytes === null) {
-      encodeSnapshotFrame({ type: 'absent', index }, frame);
-    } else {
-      this.#readers.set(from, { index, askedMs: nowMs });
-      const { term, sizeBytes } = file;
-      encodeSnapshotFrame({ type: 'piece', index, offset, term, sizeBytes, bytes }, frame);
-      if (offset + bytes.length >= sizeBytes && this.#readers.delete(from)) this.#retain();
-    }
-    peers.send(from, PEER_FRAME_SNAPSHOT, frame.written);
-  }
-
-  /** Returns null if `offset` is past the end or the file is unreadable. */
-  #read({ index, sizeBytes }: SnapshotFile, offset: number, maxBytes: number): Uint8Array | null {
-    if (offset >= sizeBytes) return null;
-    try {
-      return this.#options.files.read(index, offset, Math.min(maxBytes, MAX_PENDING_BYTES));
-    } catch (error) {
-      this.lose(index, (error as Error).message);
-      return null;
     }
   }
 }
