@@ -76,6 +76,7 @@ export const MODULES: Record<string, Module> = {
       '#service/gc',
       '#service/retry',
       '#storage/keyspace',
+      '#storage/process-unit.ts',
       '#storage/snapshot',
       'node:',
     ],

@@ -3,6 +3,7 @@
  * (`npm run test:full`). test/tidy/tiers.test.ts fails if the full run omits a test file or a switch.
  */
 import { join } from 'node:path';
+import { ADDRESS_UNITS } from '#protocol/config/address-unit.ts';
 import { E2E_IN_OWN_NAMESPACE, filesIn, type Tier, testsIn } from './groups.ts';
 import { groupsOf, matchesAny, ROOT, TEST_FILES } from './test-files.ts';
 
@@ -90,6 +91,16 @@ function onPortablePath(name: string, ...folders: string[]): Part {
   return { ...system(`portable-${name}`), commands };
 }
 
+/** Repeats the tests of everything that decodes arena addresses, near the end of the address space. */
+function withAddressUnit(unit: number): Part {
+  const environment = ['env', `HOLDFAST_ADDRESS_UNIT=${unit}`, 'HIGH_ADDRESSES=1'];
+  const folders = ['src/storage', 'src/engine/commands', 'src/engine/search'];
+  return {
+    ...system(`unit-${unit}`),
+    commands: [[...environment, ...npmRun('test:only', ...folders)]],
+  };
+}
+
 /** @param seed the first seed of the simulator and the fuzzers */
 export function fullRun(seed: number): Level {
   return {
@@ -130,6 +141,7 @@ export function fullRun(seed: number): Level {
       system('clients', ...testsIn('test/wire', 'test/allocations')),
       onPortablePath('clients', 'src/node/net', 'test/wire'),
       onPortablePath('crashes', 'test/crash'),
+      ...ADDRESS_UNITS.map(withAddressUnit),
       system('aws', ...testsIn('test/aws')),
       system('first-run', ...filesIn('package', 'first-run', 'first-run-matrix')),
       system('installation', ...testsIn('test/package')),

@@ -10,7 +10,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'GET /v1/status':
     'Returns the identity, role, Raft state, slots, memory and disk state of the member.',
   'GET /v1/digest':
-    'Returns a `digest` of the keyspace and the log `index` that it belongs to, for comparing members.',
+    'Returns a `digest` of the keyspace and the log `index` that it belongs to, for comparing members. The member [hashes in steps](storage-engine.md#digest), and returns `Busy` under heavy writes.',
   'POST /v1/bootstrap':
     'Forms a new shard from a bootstrap record, which lists its voters and slots. The member must be one of the voters.',
   'POST /v1/join':

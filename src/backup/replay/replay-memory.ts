@@ -10,12 +10,14 @@ const ELEMENTS_PER_SLICE = 20_000;
 const COLLECTED_BYTES = 32 << 20;
 
 export class ReplayMemory {
-  readonly keyspace = new Keyspace({ hashSeed: [randomInt(2 ** 31), randomInt(2 ** 31)] });
+  readonly keyspace: Keyspace;
   readonly #limitBytes: number;
 
   /** @param limitBytes 0 for no limit. It has the same tolerance as `maxmemory`, which a full member exceeds. */
   constructor(limitBytes: number) {
     this.#limitBytes = limitBytes === 0 ? Infinity : limitBytes;
+    const hashSeed = [randomInt(2 ** 31), randomInt(2 ** 31)] as const;
+    this.keyspace = new Keyspace({ hashSeed, maxmemoryBytes: limitBytes });
     this.keyspace.role = 'replica';
     this.keyspace.recording = false;
   }

@@ -22,7 +22,13 @@ import type {
 } from '#protocol/admin/wire.ts';
 import type { DemoteRequest, PromoteRequest, StopRequest } from '#storage/following/state.ts';
 
-type Occasional = 'hasTokenTrust' | 'hasFeed' | 'isStopping' | 'following' | 'lastFailover';
+type Occasional =
+  | 'hasTokenTrust'
+  | 'hasFeed'
+  | 'addressUnit'
+  | 'isStopping'
+  | 'following'
+  | 'lastFailover';
 
 /** This release reports the fields that earlier ones omit. Continuously changing numbers are in the metrics instead. */
 export type MemberStatus = Required<Omit<AnyStatus, Occasional>> & Pick<AnyStatus, Occasional>;

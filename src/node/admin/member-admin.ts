@@ -5,6 +5,7 @@
 import { NEWEST_ENGINE_VERSION } from '#base/engine-version.ts';
 import { generationOf } from '#base/generation.ts';
 import { NEVER_FOLLOWED } from '#storage/following/state.ts';
+import { PROCESS_UNIT } from '#storage/process-unit.ts';
 import { maxUnitBytes } from '#node/shard/following/limits.ts';
 import type { Member } from '#node/shard/member.ts';
 import type { FeedLog } from '#node/shard/ports.ts';
@@ -37,6 +38,7 @@ import type {
 } from './handler.ts';
 import { answerFollowing } from './following.ts';
 import { readLogPage } from './log-page.ts';
+import { SlicedDigest } from './sliced-digest.ts';
 import { SlotSurvey } from './slot-survey.ts';
 import { type PieceFiles, snapshotPiece } from './snapshot-piece.ts';
 
@@ -108,6 +110,7 @@ const NO_INITIAL_SNAPSHOTS = refuse('AlreadyFormed', 'this disk belongs, or belo
 export class MemberAdmin implements AdminHandler {
   readonly #node: AdminNode;
   #survey: SlotSurvey | null = null;
+  #digest: SlicedDigest | null = null;
   /** Damaged data was archived, and the process is about to exit. */
   #isRestarting = false;
 
@@ -149,6 +152,7 @@ export class MemberAdmin implements AdminHandler {
       settingsRevision: member?.settings?.revision ?? 0,
       hasTokenTrust: member?.settings?.tokenTrust !== undefined,
       hasFeed: true,
+      addressUnit: PROCESS_UNIT,
       following: { epoch, isFollowing },
       refusedUsers: member?.refusedUsers ?? [],
       quorum: node.quorum,
@@ -364,13 +368,14 @@ export class MemberAdmin implements AdminHandler {
     return refuse(result.reason, `switchover refused: ${result.reason}`);
   }
 
-  digest(): Promise<Answer<{ readonly index: number; readonly digest: string }>> {
+  async digest(): Promise<Answer<{ readonly index: number; readonly digest: string }>> {
     const { member } = this.#node;
-    if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
-    const digest = member.digest();
-    if (digest !== null) return Promise.resolve({ ok: digest });
+    if (member === null) return { refusal: NOT_FORMED };
+    this.#digest ??= new SlicedDigest(member);
+    const digest = await this.#digest.compute();
+    if (digest !== null) return { ok: digest };
     const message = 'writes are in progress; retry';
-    return Promise.resolve({ refusal: { status: 503, error: 'Busy', message } });
+    return { refusal: { status: 503, error: 'Busy', message } };
   }
 
   checkpoint(): Promise<Answer<{ readonly index: number }>> {

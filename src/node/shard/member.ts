@@ -133,7 +133,8 @@ export class Member implements MemberState {
     );
     this.#frames = new RaftFrames(identity.memberId, ports.peers, formatNegotiation);
     this.#heartbeat = new HeartbeatWatch(this.raft, ports.heartbeat ?? null, ports.clock);
-    this.keyspace = new Keyspace({ hashSeed: options.hashSeed });
+    const { maxmemoryBytes } = options.limits;
+    this.keyspace = new Keyspace({ hashSeed: options.hashSeed, maxmemoryBytes });
     this.keyspace.role = 'replica';
     this.keyspace.recording = false;
     this.vectors = new VectorStore(ports.vectors);

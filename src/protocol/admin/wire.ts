@@ -60,6 +60,8 @@ export interface MemberStatus {
   readonly hasTokenTrust?: boolean;
   /** The member serves the change feed. Earlier versions omit this field. */
   readonly hasFeed?: boolean;
+  /** In bytes. Earlier versions omit this field, and hold at most 27 GiB. */
+  readonly addressUnit?: number;
   /** Present once the member has received a signal to stop. */
   readonly isStopping?: boolean;
   /** Epoch 0 on a log member. Versions that cannot follow another database omit this field. */

@@ -3,6 +3,9 @@
  * one of three sizes. A slab is a region from which arena.ts allocates blocks of one size class. A block that is too
  * large for any slab gets its own chunk.
  *
+ * Only the start of a block needs an address, so a chunk may be longer than the 16 MiB that addresses reach. A slab of
+ * blocks above 4 MiB is such a chunk: its last block starts below 16 MiB and ends below 32 MiB.
+ *
  * The array `slabs` has an eight-word descriptor for every 64 KiB page. The descriptor of a slab's first page describes
  * the slab. Those of its other pages only repeat the size class, so finding a block's class takes one lookup by
  * address.
@@ -12,23 +15,17 @@
  * same memory.
  *
  * Returning 16 MiB to the operating system takes a millisecond, and hundreds of chunks can become empty at once.
- * Released slab chunks are therefore queued, and each call of `releaseToSystem` returns one. The chunk of a single
- * large block is returned immediately.
+ * Released slab chunks are therefore queued, and each call of `releaseToSystem` returns one. A chunk of another size,
+ * or with a single block, is returned immediately.
  */
 import { invariant } from '#base/invariant.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, MAX_CHUNKS } from './address.ts';
 import { ChunkSupply } from './chunk-supply.ts';
 
-/** address >>> CHUNK_SHIFT is the number of the chunk. */
-export const CHUNK_SHIFT = 21;
-/**
- * With offset = address & UNIT_MASK: offset << 3 indexes a chunk's bytes, offset << 1 its words, and offset its floats.
- */
-export const UNIT_MASK = 0x1fffff;
 export const CHUNK_BYTES = 1 << 24;
-export const MAX_CHUNKS = 2048;
 
 /** address >>> PAGE_SHIFT is the number of the page. */
-export const PAGE_SHIFT = 13;
+export const PAGE_SHIFT = 16 - BYTE_SHIFT;
 const PAGES_PER_CHUNK = 256;
 /** The size of a small first chunk. The kernel backs a buffer of 2 MiB or more with huge pages. */
 const SMALL_CHUNK_BYTES = 30 << 16;
@@ -97,7 +94,7 @@ export class ArenaChunks {
   readonly #supply = new ChunkSupply(CHUNK_BYTES);
 
   constructor(firstChunk: number, endChunk: number, startsSmall: boolean) {
-    invariant(firstChunk >= 1 && endChunk <= MAX_CHUNKS, 'chunk numbers must be from 1 to 2047');
+    invariant(firstChunk >= 1 && endChunk <= MAX_CHUNKS, 'chunk numbers must fit in an address');
     this.#firstChunk = firstChunk;
     this.#endChunk = endChunk;
     this.#startsSmall = startsSmall;
@@ -112,7 +109,7 @@ export class ArenaChunks {
   /** Records that the slab is used from its start up to the address `end`. */
   touch(page: number, end: number): void {
     const at = (page << 3) + TOUCHED;
-    const moreBytes = ((end - (page << PAGE_SHIFT)) << 3) - this.slabs[at];
+    const moreBytes = ((end - (page << PAGE_SHIFT)) << BYTE_SHIFT) - this.slabs[at];
     if (moreBytes <= 0) return;
     this.slabs[at] += moreBytes;
     this.#addTouched(page >>> (CHUNK_SHIFT - PAGE_SHIFT), moreBytes);
@@ -128,11 +125,14 @@ export class ArenaChunks {
     return (page >>> SLAB_PAGES_SHIFT[kind]) << SLAB_PAGES_SHIFT[kind];
   }
 
-  /** Allocates a slab of `kind` for a size class and returns its first page. Throws {@link ArenaFullError}. */
-  allocSlab(kind: number, sizeClass: number): number {
+  /**
+   * Allocates a slab of `kind` for a size class and returns its first page. Throws {@link ArenaFullError}.
+   * @param chunkBytes the length of a new chunk. It exceeds 16 MiB only for a slab that is a whole chunk.
+   */
+  allocSlab(kind: number, sizeClass: number, chunkBytes: number): number {
     let chunk = this.#sourceOf(kind);
     if (chunk === 0) {
-      chunk = this.#divideChunk(kind);
+      chunk = this.#divideChunk(kind, chunkBytes);
       this.#source[kind] = chunk;
     }
     this.#freeSlabs[kind]--;
@@ -171,7 +171,7 @@ export class ArenaChunks {
     if (this.#usedSlabs[chunk] > 0) return;
     this.#freeSlabs[kind] -= this.#slabsIn(chunk, kind);
     if (this.#source[kind] === chunk) this.#source[kind] = 0;
-    if (this.#spare === 0 && this.bytes[chunk].length === CHUNK_BYTES) {
+    if (this.#spare === 0 && this.#isReusable(chunk)) {
       this.#spare = chunk;
       this.#use[chunk] = SPARE;
     } else {
@@ -223,6 +223,11 @@ export class ArenaChunks {
     this.slabs = new Int32Array(0);
   }
 
+  /** False for a small first chunk, a longer chunk of large blocks, and the chunk of a single block. */
+  #isReusable(chunk: number): boolean {
+    return this.#use[chunk] !== ONE_BLOCK && this.bytes[chunk].length === CHUNK_BYTES;
+  }
+
   #slabsIn(chunk: number, kind: number): number {
     return this.bytes[chunk].length >> (16 + SLAB_PAGES_SHIFT[kind]);
   }
@@ -253,12 +258,13 @@ export class ArenaChunks {
   }
 
   /** Divides a new or spare chunk into free slabs of `kind` and returns its number. */
-  #divideChunk(kind: number): number {
-    let chunk = this.#spare;
+  #divideChunk(kind: number, chunkBytes: number): number {
+    const mayReuse = chunkBytes === CHUNK_BYTES;
+    let chunk = mayReuse ? this.#spare : 0;
     // A buffer that was used before counts as resident.
-    const isReused = chunk !== 0 || this.#released.length > 0;
+    const isReused = mayReuse && (chunk !== 0 || this.#released.length > 0);
     const isSmall = this.#startsSmall && kind === 0 && !isReused && !this.#use.includes(0);
-    if (chunk === 0) chunk = this.#allocChunk(isSmall ? SMALL_CHUNK_BYTES : CHUNK_BYTES);
+    if (chunk === 0) chunk = this.#allocChunk(isSmall ? SMALL_CHUNK_BYTES : chunkBytes);
     else this.#spare = 0;
     this.#use[chunk] = kind;
     this.#usedSlabs[chunk] = 0;
@@ -316,13 +322,13 @@ export class ArenaChunks {
     this.views.push(NO_VIEW);
   }
 
-  /** Releases a chunk. The buffer of a single-block chunk is freed at once, without waiting for garbage collection. */
+  /** Releases a chunk. A buffer that is not reusable is freed at once, without waiting for garbage collection. */
   #release(chunk: number): void {
     const { buffer } = this.bytes[chunk];
     this.reservedBytes -= buffer.byteLength;
     this.#addTouched(chunk, -this.#touchedBytes[chunk]);
-    if (this.#use[chunk] === ONE_BLOCK || buffer.byteLength < CHUNK_BYTES) buffer.transfer(0);
-    else this.#released.push(buffer);
+    if (this.#isReusable(chunk)) this.#released.push(buffer);
+    else buffer.transfer(0);
     this.bytes[chunk] = NO_BYTES;
     this.words[chunk] = NO_WORDS;
     this.floats[chunk] = NO_FLOATS;

@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
-import { Arena, ArenaFullError, CHUNK_SHIFT, LARGEST_CLASS_BYTES, UNIT_MASK } from './arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, MAX_CHUNKS, UNIT_BYTES, UNIT_MASK } from './address.ts';
+import { Arena, ArenaFullError, LARGEST_ORDINARY_BYTES } from './arena.ts';
+import { FIRST_NEGATIVE_CHUNK, testArena } from '#storage/data/testing/arena.ts';
 
 const CHUNK_BYTES = 1 << 24;
 
@@ -13,7 +15,7 @@ interface Block {
 /** Writes a mark at both ends of a block, to detect overlapping blocks. */
 function mark(arena: Arena, { address, length, mark }: Block): void {
   const bytes = arena.bytes[address >>> CHUNK_SHIFT];
-  const at = (address & UNIT_MASK) * 8;
+  const at = (address & UNIT_MASK) << BYTE_SHIFT;
   for (let i = 0; i < Math.min(length, 8); i++) {
     bytes[at + i] = mark;
     bytes[at + length - 1 - i] = mark;
@@ -22,7 +24,7 @@ function mark(arena: Arena, { address, length, mark }: Block): void {
 
 function isMarked(arena: Arena, { address, length, mark }: Block): boolean {
   const bytes = arena.bytes[address >>> CHUNK_SHIFT];
-  const at = (address & UNIT_MASK) * 8;
+  const at = (address & UNIT_MASK) << BYTE_SHIFT;
   for (let i = 0; i < Math.min(length, 8); i++) {
     if (bytes[at + i] !== mark || bytes[at + length - 1 - i] !== mark) return false;
   }
@@ -35,7 +37,7 @@ function checkNew(arena: Arena, block: Block): number {
   const capacity = arena.capacity(address);
   expect(address).toBe(address | 0);
   expect(capacity).toBeGreaterThanOrEqual(length);
-  expect(capacity).toBeLessThanOrEqual(Math.max(8, length + 8, length * 1.125));
+  expect(capacity).toBeLessThanOrEqual(Math.max(length + UNIT_BYTES, length * 1.125));
   expect(arena.fits(address, length)).toBe(true);
   expect(arena.fits(address, capacity + 1)).toBe(false);
   mark(arena, block);
@@ -58,8 +60,8 @@ function drawLength(random: Prng): number {
 test('blocks do not overlap, and freeing all of them leaves no memory in use', () => {
   for (const seed of [1, 2, 3]) {
     const random = new Prng(seed);
-    // The chunks extend past 16 GiB, where addresses become negative.
-    const arena = new Arena(1021);
+    // The chunks extend past the middle of the address space, where addresses become negative.
+    const arena = new Arena(FIRST_NEGATIVE_CHUNK - 3);
     const blocks: Block[] = [];
     let used = 0;
     let intact = true;
@@ -87,7 +89,7 @@ test('blocks do not overlap, and freeing all of them leaves no memory in use', (
 });
 
 test('empty slabs of one size class are reused for another', () => {
-  const arena = new Arena();
+  const arena = testArena();
   const fill = (length: number): void => {
     const blocks: number[] = [];
     for (let left = 4 * CHUNK_BYTES; left > 0; left -= length) blocks.push(arena.alloc(length));
@@ -101,19 +103,19 @@ test('empty slabs of one size class are reused for another', () => {
 });
 
 test('a block above the largest size class is returned to the operating system at once', () => {
-  const arena = new Arena();
-  const address = arena.alloc(LARGEST_CLASS_BYTES + 1);
-  expect(arena.reservedBytes).toBe(LARGEST_CLASS_BYTES + 8);
+  const arena = testArena();
+  const address = arena.alloc(LARGEST_ORDINARY_BYTES + 1);
+  expect(arena.reservedBytes).toBe(LARGEST_ORDINARY_BYTES + 8);
   expect(arena.usedBytes).toBe(arena.reservedBytes);
   const buffer = arena.bytes[address >>> CHUNK_SHIFT].buffer as ArrayBuffer;
   arena.free(address);
   expect(buffer.detached).toBe(true);
   expect(arena.reservedBytes).toBe(0);
-  expect(arena.alloc(LARGEST_CLASS_BYTES + 1)).toBe(address);
+  expect(arena.alloc(LARGEST_ORDINARY_BYTES + 1)).toBe(address);
 });
 
 test('when the address space is exhausted, alloc throws ARENA_FULL and changes nothing', () => {
-  const arena = new Arena(2046, 2048);
+  const arena = new Arena(MAX_CHUNKS - 2);
   const blocks: number[] = [];
   const fill = (): void => {
     for (;;) blocks.push(arena.alloc(1 << 20));
@@ -121,7 +123,7 @@ test('when the address space is exhausted, alloc throws ARENA_FULL and changes n
   expect(fill).toThrow(ArenaFullError);
   expect(blocks.length).toBe(32);
   expect(new ArenaFullError('').code).toBe('ARENA_FULL');
-  expect(() => arena.alloc(LARGEST_CLASS_BYTES + 1)).toThrow(ArenaFullError);
+  expect(() => arena.alloc(LARGEST_ORDINARY_BYTES + 1)).toThrow(ArenaFullError);
   expect(() => arena.alloc(8)).toThrow(ArenaFullError);
   expect(arena.usedBytes).toBe(32 << 20);
   expect(new Set(blocks).size).toBe(32);
@@ -133,7 +135,7 @@ test('when the address space is exhausted, alloc throws ARENA_FULL and changes n
 test('a few passes of moving sparse blocks release most of the unused memory', () => {
   for (const seed of [4, 5]) {
     const random = new Prng(seed);
-    const arena = new Arena();
+    const arena = testArena();
     let blocks: number[] = [];
     const draw = (): number => (random.chance(0.8) ? random.below(200) : random.below(2000));
     for (let i = 0; i < 500_000; i++) blocks.push(arena.alloc(draw()));

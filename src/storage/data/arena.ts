@@ -1,41 +1,51 @@
 /**
  * The arena: an allocator for all keys and values, outside the V8 heap. Collecting a heap of millions of small objects
  * stalls the process for hundreds of milliseconds. With the arena, V8 sees only a few large buffers ("chunks", see
- * arena-chunks.ts).
+ * arena-chunks.ts). address.ts has the layout of an address.
  *
- * An address is a signed 32-bit integer in units of 8 bytes, so 32 GiB is addressable; 0 is null. Addresses beyond 16
- * GiB are negative: decompose them with `>>>` and `&`, and compare them only with `===`.
+ * An allocation ("block") is rounded up to a size class: steps of one address unit up to 256 bytes, then eighths of a
+ * power of two up to 4 MiB. A slab is a region of a chunk that holds blocks of one class. Each slab has its own free
+ * list, so an empty slab can be reused for any class.
  *
- * An allocation ("block") is rounded up to a size class: steps of 8 bytes up to 256, then eighths of a power of two up
- * to 4 MiB. A slab is a region of a chunk that holds blocks of one class. Each slab has its own free list, so an empty
- * slab can be reused for any class. A block above 4 MiB gets a chunk of its own.
+ * A block above 4 MiB gets a chunk of its own, which wastes no memory but uses up 16 MiB of addresses. An arena that
+ * could run out of addresses in this way also has *large classes*, in 32nds of a power of two up to 16 MiB. Two to four
+ * of their blocks share a chunk, so that every full chunk holds at least 16 MiB.
  *
  * Invariants: `#open[c]` is the first in a list of slabs of class c, and blocks are allocated from that first slab. A
  * slab is in the list if and only if it has a free block. A slab is released when its last block is freed.
  */
 import { invariant } from '#base/invariant.ts';
 import {
+  BYTE_SHIFT,
+  CHUNK_SHIFT,
+  MAX_CHUNKS,
+  UNIT_BYTES,
+  UNIT_MASK,
+  WORD_SHIFT,
+} from './address.ts';
+import {
   ArenaChunks,
   ArenaFullError,
-  CHUNK_SHIFT,
+  CHUNK_BYTES,
   CLASS,
   FREE_BLOCK,
   FRESH_BLOCK,
-  MAX_CHUNKS,
   NEXT_SLAB,
   PAGE_SHIFT,
   PREVIOUS_SLAB,
   SLAB_BYTES,
   TOUCHED,
-  UNIT_MASK,
   USED_BLOCKS,
 } from './arena-chunks.ts';
 
-export { ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from './arena-chunks.ts';
+export { ArenaFullError } from './arena-chunks.ts';
 
-/** A larger block has its own buffer. */
-export const LARGEST_CLASS_BYTES = 1 << 22;
-const LARGEST_CLASS = 144;
+/** A larger block has a large class or its own buffer. */
+export const LARGEST_ORDINARY_BYTES = 1 << 22;
+const FIRST_LARGE_CLASS = 145;
+const LARGEST_CLASS = FIRST_LARGE_CLASS + 63;
+/** With a limit up to this, blocks with their own buffers cannot use up the addresses. */
+const MAX_WITHOUT_LARGE_CLASSES_BYTES = 6 * 2 ** 30;
 /** The size class of blocks that have their own buffer. */
 const OWN_BUFFER = LARGEST_CLASS + 1;
 /** The largest classes in slabs of 64 KiB and of 1 MiB. */
@@ -48,21 +58,31 @@ const CHUNK_SLAB = 2;
 const MAX_EVACUATED_BYTES = 24 * 1024 * 1024;
 
 function classOf(byteLength: number): number {
-  if (byteLength <= 256) return byteLength <= 8 ? 1 : (byteLength + 7) >>> 3;
+  if (byteLength <= 256) return (((byteLength || 1) + UNIT_BYTES - 1) & -UNIT_BYTES) >>> 3;
   const below = byteLength - 1;
   const power = 31 - Math.clz32(below);
   return 33 + ((power - 8) << 3) + ((below - (1 << power)) >>> (power - 3));
 }
 
+function largeClassOf(byteLength: number): number {
+  const below = byteLength - 1;
+  const power = 31 - Math.clz32(below);
+  return FIRST_LARGE_CLASS + ((power - 22) << 5) + ((below - (1 << power)) >>> (power - 5));
+}
+
 function classBytes(sizeClass: number): number {
   if (sizeClass <= 32) return sizeClass << 3;
+  if (sizeClass >= FIRST_LARGE_CLASS) {
+    const step = sizeClass - FIRST_LARGE_CLASS;
+    return (33 + (step & 31)) << (17 + (step >>> 5));
+  }
   const power = 8 + ((sizeClass - 33) >>> 3);
   return (1 << power) + ((((sizeClass - 33) & 7) + 1) << (power - 3));
 }
 
-/** Returns the memory that an allocation of this length occupies. */
+/** Returns the memory that an allocation of this length occupies, ignoring the 3% that a large class may add. */
 export function blockBytes(byteLength: number): number {
-  return byteLength > LARGEST_CLASS_BYTES ? byteLength : classBytes(classOf(byteLength));
+  return byteLength > LARGEST_ORDINARY_BYTES ? byteLength : classBytes(classOf(byteLength));
 }
 
 function slabKind(sizeClass: number): number {
@@ -72,9 +92,10 @@ function slabKind(sizeClass: number): number {
 
 /** For each size class, the block size in bytes and the number of blocks in a slab. */
 const CLASS_BYTES = Int32Array.from({ length: LARGEST_CLASS + 1 }, (_, c) => classBytes(c));
-const CLASS_BLOCKS = Int32Array.from({ length: LARGEST_CLASS + 1 }, (_, c) =>
-  c === 0 ? 0 : Math.floor(SLAB_BYTES[slabKind(c)] / classBytes(c)),
-);
+const CLASS_BLOCKS = Int32Array.from({ length: LARGEST_CLASS + 1 }, (_, c) => {
+  const blocks = c === 0 ? 0 : SLAB_BYTES[slabKind(c)] / classBytes(c);
+  return c < FIRST_LARGE_CLASS ? Math.floor(blocks) : Math.ceil(blocks);
+});
 
 export class Arena {
   /** The memory by chunk number, in four views. */
@@ -91,6 +112,8 @@ export class Arena {
   /** An array, because V8 allocates a heap number for a field that leaves the small-integer range. */
   readonly #usedBytes = new Float64Array(1);
   #evacuatedBytes = 0;
+  /** A larger block has its own buffer. */
+  #largestClassBytes = LARGEST_ORDINARY_BYTES;
 
   /**
    * @param firstChunk the first chunk number to use.
@@ -105,6 +128,12 @@ export class Arena {
     this.views = this.#chunks.views;
   }
 
+  /** Declares how many bytes the arena may have to hold, which decides whether new blocks use the large classes. */
+  expect(limitBytes: number): void {
+    const hasLargeClasses = limitBytes > MAX_WITHOUT_LARGE_CLASSES_BYTES;
+    this.#largestClassBytes = hasLargeClasses ? CHUNK_BYTES : LARGEST_ORDINARY_BYTES;
+  }
+
   /**
    * Prefetches blocks into the CPU cache by reading the first word of each; address 0 is skipped. No branch depends on
    * the reads, so their cache misses overlap. The caller must store the result, or the compiler may remove the reads.
@@ -114,7 +143,8 @@ export class Arena {
     let seen = 0;
     for (let i = 0; i < count; i++) {
       const address = addresses[i];
-      if (address !== 0) seen ^= words[address >>> CHUNK_SHIFT][(address & UNIT_MASK) << 1];
+      if (address !== 0)
+        seen ^= words[address >>> CHUNK_SHIFT][(address & UNIT_MASK) << WORD_SHIFT];
     }
     return seen;
   }
@@ -134,7 +164,7 @@ export class Arena {
     return this.#chunks.residentBytes;
   }
 
-  /** How many more chunks can be addressed. A chunk holds 16 MiB of slabs or one block above 4 MiB. */
+  /** How many more chunks can be addressed. A chunk holds slabs or one block with its own buffer. */
   get chunksLeft(): number {
     return this.#chunks.chunksLeft;
   }
@@ -144,18 +174,21 @@ export class Arena {
    * nothing has changed.
    */
   alloc(byteLength: number): number {
-    if (byteLength > LARGEST_CLASS_BYTES) return this.#allocOwn(byteLength);
-    const sizeClass = classOf(byteLength);
+    let sizeClass = 0;
+    if (byteLength <= LARGEST_ORDINARY_BYTES) sizeClass = classOf(byteLength);
+    else if (byteLength <= this.#largestClassBytes) sizeClass = largeClassOf(byteLength);
+    else return this.#allocOwn(byteLength);
     let page = this.#open[sizeClass];
     if (page === 0) page = this.#openSlab(sizeClass);
     const { slabs } = this.#chunks;
     const at = page << 3;
     let address = slabs[at + FREE_BLOCK];
     if (address !== 0) {
-      slabs[at + FREE_BLOCK] = this.words[address >>> CHUNK_SHIFT][(address & UNIT_MASK) << 1];
+      slabs[at + FREE_BLOCK] =
+        this.words[address >>> CHUNK_SHIFT][(address & UNIT_MASK) << WORD_SHIFT];
     } else {
       address = slabs[at + FRESH_BLOCK];
-      const end = (address + (CLASS_BYTES[sizeClass] >> 3)) | 0;
+      const end = (address + (CLASS_BYTES[sizeClass] >> BYTE_SHIFT)) | 0;
       slabs[at + FRESH_BLOCK] = end;
       if (sizeClass > LARGEST_OF_SMALL_SLABS) this.#chunks.touch(page, end);
     }
@@ -199,7 +232,8 @@ export class Arena {
       this.#chunks.freeSlab(page, slabKind(sizeClass));
       return;
     }
-    this.words[address >>> CHUNK_SHIFT][(address & UNIT_MASK) << 1] = slabs[at + FREE_BLOCK];
+    this.words[address >>> CHUNK_SHIFT][(address & UNIT_MASK) << WORD_SHIFT] =
+      slabs[at + FREE_BLOCK];
     slabs[at + FREE_BLOCK] = address;
   }
 
@@ -215,8 +249,8 @@ export class Arena {
    */
   fits(address: number, byteLength: number): boolean {
     const sizeClass = this.#chunks.slabs[((address >>> PAGE_SHIFT) << 3) + CLASS];
-    if (byteLength <= LARGEST_CLASS_BYTES) return classOf(byteLength) === sizeClass;
-    if (sizeClass !== OWN_BUFFER) return false;
+    if (byteLength <= LARGEST_ORDINARY_BYTES) return classOf(byteLength) === sizeClass;
+    if (sizeClass !== OWN_BUFFER) return largeClassOf(byteLength) === sizeClass;
     const held = this.bytes[address >>> CHUNK_SHIFT].length;
     return byteLength <= held && byteLength > held - (held >>> 3);
   }
@@ -294,7 +328,8 @@ export class Arena {
 
   /** Allocates a slab and makes it the head of its list. The caller allocates from it immediately. */
   #openSlab(sizeClass: number): number {
-    const page = this.#chunks.allocSlab(slabKind(sizeClass), sizeClass);
+    const chunkBytes = Math.max(CHUNK_BYTES, CLASS_BLOCKS[sizeClass] * CLASS_BYTES[sizeClass]);
+    const page = this.#chunks.allocSlab(slabKind(sizeClass), sizeClass, chunkBytes);
     const { slabs } = this.#chunks;
     const next = this.#open[sizeClass];
     slabs[(page << 3) + NEXT_SLAB] = next;

@@ -16,7 +16,8 @@
  * slots instead.
  */
 import { invariant } from '#base/invariant.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from './arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from './address.ts';
+import type { Arena } from './arena.ts';
 
 /** Bytes of a table's root. */
 export const ROOT_BYTES = 16;
@@ -96,12 +97,12 @@ export class TableSegments {
   /** The segment for a hash; 0 when the table is empty. */
   find(root: number, hash: number): number {
     const words = this.#words[root >>> CHUNK_SHIFT];
-    const at = (root & UNIT_MASK) << 1;
+    const at = (root & UNIT_MASK) << WORD_SHIFT;
     const positions = words[at + DIRECTORY];
     const depth = words[at + FORM] & DEPTH_MASK;
     if (depth === 0) return positions;
     return this.#words[positions >>> CHUNK_SHIFT][
-      ((positions & UNIT_MASK) << 1) + (hash >>> (32 - depth))
+      ((positions & UNIT_MASK) << WORD_SHIFT) + (hash >>> (32 - depth))
     ];
   }
 
@@ -114,10 +115,10 @@ export class TableSegments {
     }
     for (;;) {
       const words = this.#words[segment >>> CHUNK_SHIFT];
-      const at = (segment & UNIT_MASK) << 1;
+      const at = (segment & UNIT_MASK) << WORD_SHIFT;
       if (words[at] < maxEntries(1 << (words[at + 1] & SLOTS_MASK))) {
         put(words, at, hash, entry);
-        this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << 1]++;
+        this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << WORD_SHIFT]++;
         return;
       }
       this.#growOrSplit(root, segment, hash);
@@ -128,7 +129,7 @@ export class TableSegments {
   /** The slot of `segment` that holds an entry. */
   slotOf(segment: number, hash: number, entry: number): number {
     const words = this.#words[segment >>> CHUNK_SHIFT];
-    const at = (segment & UNIT_MASK) << 1;
+    const at = (segment & UNIT_MASK) << WORD_SHIFT;
     const mask = (1 << (words[at + 1] & SLOTS_MASK)) - 1;
     for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
       const held = words[at + (slot << 1) + 1];
@@ -139,7 +140,7 @@ export class TableSegments {
 
   /** After a removal, merges or shrinks mostly empty segments, and frees the memory of an empty table. */
   shrinkAfterRemoval(root: number, hash: number): void {
-    if (this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << 1] === 0) {
+    if (this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << WORD_SHIFT] === 0) {
       this.freeAll(root);
       return;
     }
@@ -147,7 +148,7 @@ export class TableSegments {
     this.#narrow(root);
     const segment = this.find(root, hash);
     const words = this.#words[segment >>> CHUNK_SHIFT];
-    const at = (segment & UNIT_MASK) << 1;
+    const at = (segment & UNIT_MASK) << WORD_SHIFT;
     const slotsLog = words[at + 1] & SLOTS_MASK;
     let wantedLog = slotsLog;
     while (wantedLog > MIN_SLOTS_LOG && words[at] << 2 < 1 << wantedLog) wantedLog--;
@@ -185,7 +186,9 @@ export class TableSegments {
   at(root: number, position: number): number {
     const positions = this.#word(root, DIRECTORY);
     if ((this.#word(root, FORM) & DEPTH_MASK) === 0) return positions;
-    return this.#words[positions >>> CHUNK_SHIFT][((positions & UNIT_MASK) << 1) + position];
+    return this.#words[positions >>> CHUNK_SHIFT][
+      ((positions & UNIT_MASK) << WORD_SHIFT) + position
+    ];
   }
 
   /** Returns the number of directory positions that point to a segment. */
@@ -237,11 +240,11 @@ export class TableSegments {
   }
 
   #word(address: number, word: number): number {
-    return this.#words[address >>> CHUNK_SHIFT][((address & UNIT_MASK) << 1) + word];
+    return this.#words[address >>> CHUNK_SHIFT][((address & UNIT_MASK) << WORD_SHIFT) + word];
   }
 
   #setWord(address: number, word: number, value: number): void {
-    this.#words[address >>> CHUNK_SHIFT][((address & UNIT_MASK) << 1) + word] = value;
+    this.#words[address >>> CHUNK_SHIFT][((address & UNIT_MASK) << WORD_SHIFT) + word] = value;
   }
 
   #setDepth(root: number, depth: number): void {
@@ -249,7 +252,7 @@ export class TableSegments {
   }
 
   #header(segment: number): number {
-    return this.#words[segment >>> CHUNK_SHIFT][((segment & UNIT_MASK) << 1) + 1];
+    return this.#words[segment >>> CHUNK_SHIFT][((segment & UNIT_MASK) << WORD_SHIFT) + 1];
   }
 
   #create(slotsLog: number, depth: number): number {
@@ -261,15 +264,15 @@ export class TableSegments {
   /** Makes a block an empty segment. */
   #clear(segment: number, slotsLog: number, depth: number): void {
     const words = this.#words[segment >>> CHUNK_SHIFT];
-    const at = (segment & UNIT_MASK) << 1;
+    const at = (segment & UNIT_MASK) << WORD_SHIFT;
     words.fill(0, at, at + (2 << slotsLog));
     words[at + 1] = slotsLog | (depth << SEGMENT_DEPTH_SHIFT);
   }
 
   #copyWords(from: number, to: number, count: number): void {
-    const start = (from & UNIT_MASK) << 1;
+    const start = (from & UNIT_MASK) << WORD_SHIFT;
     const source = this.#words[from >>> CHUNK_SHIFT].subarray(start, start + count);
-    this.#words[to >>> CHUNK_SHIFT].set(source, (to & UNIT_MASK) << 1);
+    this.#words[to >>> CHUNK_SHIFT].set(source, (to & UNIT_MASK) << WORD_SHIFT);
   }
 
   #growOrSplit(root: number, segment: number, hash: number): void {
@@ -294,10 +297,10 @@ export class TableSegments {
   /** Adds all entries of one segment to another. */
   #moveAll(from: number, to: number): void {
     const words = this.#words[from >>> CHUNK_SHIFT];
-    const start = ((from & UNIT_MASK) << 1) + 2;
+    const start = ((from & UNIT_MASK) << WORD_SHIFT) + 2;
     const end = start + (this.slots(from) << 1) - 2;
     const target = this.#words[to >>> CHUNK_SHIFT];
-    const at = (to & UNIT_MASK) << 1;
+    const at = (to & UNIT_MASK) << WORD_SHIFT;
     for (let i = start; i < end; i += 2) {
       if (words[i + 1] !== 0) put(target, at, words[i], words[i + 1]);
     }
@@ -312,7 +315,8 @@ export class TableSegments {
     }
     const span = 1 << (directoryDepth - depth);
     const positions = this.#word(root, DIRECTORY);
-    const first = ((positions & UNIT_MASK) << 1) + ((hash >>> (32 - directoryDepth)) & -span);
+    const first =
+      ((positions & UNIT_MASK) << WORD_SHIFT) + ((hash >>> (32 - directoryDepth)) & -span);
     const words = this.#words[positions >>> CHUNK_SHIFT];
     for (let i = first; i < first + span; i++) words[i] = segment;
   }
@@ -321,7 +325,7 @@ export class TableSegments {
   #split(root: number, segment: number, hash: number): void {
     const depth = this.depth(segment);
     const bit = 1 << (31 - depth);
-    const at = (segment & UNIT_MASK) << 1;
+    const at = (segment & UNIT_MASK) << WORD_SHIFT;
     const length = this.slots(segment) << 1;
     const words = this.#words[segment >>> CHUNK_SHIFT];
     let highCount = 0;
@@ -338,7 +342,7 @@ export class TableSegments {
     for (let i = 0; i < length; i++) scratch[i] = words[at + i];
     this.#clear(segment, slotsLog, depth + 1);
     const highWords = this.#words[high >>> CHUNK_SHIFT];
-    const highAt = (high & UNIT_MASK) << 1;
+    const highAt = (high & UNIT_MASK) << WORD_SHIFT;
     for (let i = 2; i < length; i += 2) {
       if (scratch[i + 1] === 0) continue;
       if ((scratch[i] & bit) === 0) put(words, at, scratch[i], scratch[i + 1]);
@@ -356,7 +360,7 @@ export class TableSegments {
     const old = this.#word(root, DIRECTORY);
     const next = this.#arena.alloc(8 << depth);
     const words = this.#words[next >>> CHUNK_SHIFT];
-    const at = (next & UNIT_MASK) << 1;
+    const at = (next & UNIT_MASK) << WORD_SHIFT;
     for (let position = 0; position < 1 << depth; position++) {
       const segment = this.at(root, position);
       words[at + (position << 1)] = segment;
@@ -380,8 +384,9 @@ export class TableSegments {
     const larger = this.slots(sibling) > this.slots(segment) ? sibling : segment;
     const smaller = larger === segment ? sibling : segment;
     const words = this.#words[larger >>> CHUNK_SHIFT];
-    const at = (larger & UNIT_MASK) << 1;
-    const count = words[at] + this.#words[smaller >>> CHUNK_SHIFT][(smaller & UNIT_MASK) << 1];
+    const at = (larger & UNIT_MASK) << WORD_SHIFT;
+    const count =
+      words[at] + this.#words[smaller >>> CHUNK_SHIFT][(smaller & UNIT_MASK) << WORD_SHIFT];
     if (count << 1 > maxEntries(this.slots(larger))) return false;
     this.#moveAll(smaller, larger);
     words[at + 1] -= 1 << SEGMENT_DEPTH_SHIFT;

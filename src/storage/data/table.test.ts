@@ -2,7 +2,9 @@ import { expect, test } from 'vitest';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
-import { Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from './arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, MAX_CHUNKS, UNIT_MASK } from './address.ts';
+import { Arena, ArenaFullError, blockBytes } from './arena.ts';
+import { FIRST_NEGATIVE_CHUNK, testArena } from '#storage/data/testing/arena.ts';
 import { ROOT_BYTES, Table } from './table.ts';
 
 /** A table and a model Map from its keys to its values. */
@@ -36,7 +38,7 @@ class Checked {
   }
 
   start(entry: number): number {
-    return ((entry & UNIT_MASK) << 3) + this.table.keyOffset;
+    return ((entry & UNIT_MASK) << BYTE_SHIFT) + this.table.keyOffset;
   }
 
   key(entry: number): string {
@@ -94,7 +96,7 @@ test('a table behaves like a Map while it grows beyond 10^5 entries and shrinks 
     [2, 8],
   ] as const) {
     const random = new Prng(seed);
-    const checked = new Checked(new Arena(1023), prefixBytes);
+    const checked = new Checked(new Arena(FIRST_NEGATIVE_CHUNK - 1), prefixBytes);
     const start = checked.arena.usedBytes;
     for (let i = 0; i < 110_000; i++) checked.set(`key${i}`, 'v'.repeat(random.below(20)));
     checked.check();
@@ -118,16 +120,16 @@ test('a table behaves like a Map while it grows beyond 10^5 entries and shrinks 
 });
 
 test('a table with few entries uses little memory, even if it was once large', () => {
-  const checked = new Checked(new Arena(), 0);
+  const checked = new Checked(testArena(), 0);
   for (let i = 0; i < 5; i++) checked.set(`k${i}`, '');
-  expect(checked.table.memoryBytes(checked.root)).toBe(16 * 8 + 5 * 16);
+  expect(checked.table.memoryBytes(checked.root)).toBe(16 * 8 + 5 * blockBytes(16));
   for (let i = 5; i < 50_000; i++) checked.set(`k${i}`, '');
   for (let i = 49_999; i >= 5; i--) checked.delete(`k${i}`);
-  expect(checked.table.memoryBytes(checked.root)).toBeLessThanOrEqual(64 * 8 + 5 * 16);
+  expect(checked.table.memoryBytes(checked.root)).toBeLessThanOrEqual(64 * 8 + 5 * blockBytes(16));
 });
 
 test('keys and values can be from empty to megabytes long', () => {
-  const checked = new Checked(new Arena(), 8);
+  const checked = new Checked(testArena(), 8);
   const lengths = [0, 1, 7, 8, 255, 256, 70_000, 5_000_000];
   for (const length of lengths) {
     checked.set('k'.repeat(length), 'v');
@@ -141,7 +143,7 @@ test('keys and values can be from empty to megabytes long', () => {
 test('a scan returns each stable entry exactly once, in hash order, while the table grows and shrinks', () => {
   for (const seed of [1, 2, 3, 4]) {
     const random = new Prng(seed);
-    const checked = new Checked(new Arena(), 0, [seed, 5]);
+    const checked = new Checked(testArena(), 0, [seed, 5]);
     const { table, root } = checked;
     for (let i = 0; i < 3000; i++) checked.set(`stays${i}`, '');
     const seen: string[] = [];
@@ -175,7 +177,7 @@ test('a scan returns each stable entry exactly once, in hash order, while the ta
 
 test('keys that collide under an unkeyed hash do not cause long probe sequences', () => {
   // The keys are very similar, and they collide under any hash that sums bytes.
-  const checked = new Checked(new Arena(), 0, [0x1234567, 0x89abcde]);
+  const checked = new Checked(testArena(), 0, [0x1234567, 0x89abcde]);
   const random = new Prng(3);
   for (let i = 0; i < 60_000; i++) {
     const letters = Array.from(`${i}`.padStart(8, 'a')).sort(() => random.uint32() - 2 ** 31);
@@ -187,7 +189,7 @@ test('keys that collide under an unkeyed hash do not cause long probe sequences'
 
 test('thousands of entries with equal hashes remain accessible, and the directory stays small', () => {
   for (const hash of [0, -1, 12345]) {
-    const checked = new Checked(new Arena(), 0);
+    const checked = new Checked(testArena(), 0);
     const { table, root, arena } = checked;
     const start = arena.usedBytes;
     for (let i = 0; i < 2000; i++) checked.set(`other${i}`, '');
@@ -226,7 +228,7 @@ test('thousands of entries with equal hashes remain accessible, and the director
 test('random returns all entries about equally often', () => {
   for (const size of [1, 12, 3000]) {
     const random = new Prng(size);
-    const checked = new Checked(new Arena(), 0);
+    const checked = new Checked(testArena(), 0);
     for (let i = 0; i < size * 3; i++) checked.set(`k${i}`, '');
     for (let i = size; i < size * 3; i++) checked.delete(`k${i}`);
     const drawn = new Map<number, number>();
@@ -238,12 +240,12 @@ test('random returns all entries about equally often', () => {
     expect(Math.min(...drawn.values())).toBeGreaterThanOrEqual(8);
     expect(Math.max(...drawn.values())).toBeLessThanOrEqual(90);
   }
-  const empty = new Checked(new Arena(), 0);
+  const empty = new Checked(testArena(), 0);
   expect(empty.table.random(empty.root, new Prng(1))).toBe(0);
 });
 
 test('a table stays valid while it is freed in slices', () => {
-  const checked = new Checked(new Arena(), 0);
+  const checked = new Checked(testArena(), 0);
   const { table, root, arena } = checked;
   const start = arena.usedBytes;
   for (let i = 0; i < 30_000; i++) checked.set(`k${i}`, `${i}`);
@@ -259,7 +261,7 @@ test('a table stays valid while it is freed in slices', () => {
 });
 
 test('a copy is equal to and independent of its source', () => {
-  const checked = new Checked(new Arena(), 8);
+  const checked = new Checked(testArena(), 8);
   for (let i = 0; i < 5000; i++) checked.set(`k${i}`, `${i}`);
   const copy = new Checked(checked.arena, 8);
   checked.table.copy(checked.root, copy.root);
@@ -271,7 +273,7 @@ test('a copy is equal to and independent of its source', () => {
 
 test('compaction releases memory and reports each moved entry', () => {
   const random = new Prng(8);
-  const checked = new Checked(new Arena(), 0);
+  const checked = new Checked(testArena(), 0);
   const { table, root, arena } = checked;
   for (let i = 0; i < 150_000; i++) checked.set(`key${i}`, 'v'.repeat(random.below(2000)));
   for (let i = 0; i < 150_000; i++) if (!random.chance(0.1)) checked.delete(`key${i}`);
@@ -292,7 +294,7 @@ test('compaction releases memory and reports each moved entry', () => {
 });
 
 test('an insert that runs out of memory fails and keeps the existing entries', () => {
-  const checked = new Checked(new Arena(2047, 2048), 0);
+  const checked = new Checked(new Arena(MAX_CHUNKS - 1), 0);
   const filled: number[] = [];
   const fill = (length: number): void => {
     for (;;) filled.push(checked.arena.alloc(length));

@@ -18,7 +18,8 @@
  */
 import { copyBytes, sameBytes, viewOf } from '#base/copy.ts';
 import type { Prng } from '#base/prng.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from './arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from './address.ts';
+import type { Arena } from './arena.ts';
 import { halfSipHash } from './half-sip-hash.ts';
 import { FORM, PHASE, removeSlot, SLOTS_MASK, TableSegments } from './table-segments.ts';
 
@@ -86,7 +87,7 @@ export class Table {
 
   /** How many entries there are. */
   size(root: number): number {
-    return this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << 1];
+    return this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << WORD_SHIFT];
   }
 
   /** The hash of a key, a signed 32-bit integer. */
@@ -96,24 +97,26 @@ export class Table {
 
   /** The hash of an entry's key. */
   entryHash(entry: number): number {
-    const start = ((entry & UNIT_MASK) << 3) + this.keyOffset;
+    const start = ((entry & UNIT_MASK) << BYTE_SHIFT) + this.keyOffset;
     const bytes = this.#arena.bytes[entry >>> CHUNK_SHIFT];
     return halfSipHash(bytes, start, start + this.keyLength(entry), this.#key0, this.#key1);
   }
 
   keyLength(entry: number): number {
-    return this.#words[entry >>> CHUNK_SHIFT][((entry & UNIT_MASK) << 1) + (this.prefixBytes >> 2)];
+    return this.#words[entry >>> CHUNK_SHIFT][
+      ((entry & UNIT_MASK) << WORD_SHIFT) + (this.prefixBytes >> 2)
+    ];
   }
 
   valueLength(entry: number): number {
-    const at = ((entry & UNIT_MASK) << 1) + (this.prefixBytes >> 2) + 1;
+    const at = ((entry & UNIT_MASK) << WORD_SHIFT) + (this.prefixBytes >> 2) + 1;
     return this.#words[entry >>> CHUNK_SHIFT][at] & ~MARK;
   }
 
   /** Updates the value length of an entry. The block must be large enough. */
   setValueLength(entry: number, length: number): void {
     const words = this.#words[entry >>> CHUNK_SHIFT];
-    const at = ((entry & UNIT_MASK) << 1) + (this.prefixBytes >> 2) + 1;
+    const at = ((entry & UNIT_MASK) << WORD_SHIFT) + (this.prefixBytes >> 2) + 1;
     words[at] = (words[at] & MARK) | length;
   }
 
@@ -129,10 +132,10 @@ export class Table {
     const length = end - start;
     const entry = this.#arena.alloc(this.keyOffset + length + valueLength);
     const words = this.#words[entry >>> CHUNK_SHIFT];
-    const at = ((entry & UNIT_MASK) << 1) + (this.prefixBytes >> 2);
+    const at = ((entry & UNIT_MASK) << WORD_SHIFT) + (this.prefixBytes >> 2);
     words[at] = length;
     words[at + 1] = valueLength;
-    const to = ((entry & UNIT_MASK) << 3) + this.keyOffset;
+    const to = ((entry & UNIT_MASK) << BYTE_SHIFT) + this.keyOffset;
     copyBytes(this.#arena.views[entry >>> CHUNK_SHIFT], to, viewOf(bytes), start, length);
     return entry;
   }
@@ -141,7 +144,7 @@ export class Table {
   copyEntry(entry: number): number {
     const next = this.#arena.alloc(this.entryBytes(entry));
     this.#copyBlock(entry, next);
-    const at = ((next & UNIT_MASK) << 1) + (this.prefixBytes >> 2) + 1;
+    const at = ((next & UNIT_MASK) << WORD_SHIFT) + (this.prefixBytes >> 2) + 1;
     this.#words[next >>> CHUNK_SHIFT][at] &= ~MARK;
     return next;
   }
@@ -151,7 +154,7 @@ export class Table {
     const segment = this.#segments.find(root, hash);
     if (segment === 0) return 0;
     const words = this.#words[segment >>> CHUNK_SHIFT];
-    const at = (segment & UNIT_MASK) << 1;
+    const at = (segment & UNIT_MASK) << WORD_SHIFT;
     const mask = (1 << (words[at + 1] & SLOTS_MASK)) - 1;
     const length = end - start;
     for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
@@ -159,10 +162,10 @@ export class Table {
       if (entry === 0) return 0;
       if (words[at + (slot << 1)] !== hash || slot === 0) continue;
       const chunk = entry >>> CHUNK_SHIFT;
-      const unit = entry & UNIT_MASK;
-      if (this.#words[chunk][(unit << 1) + (this.prefixBytes >> 2)] !== length) continue;
+      const first = (entry & UNIT_MASK) << WORD_SHIFT;
+      if (this.#words[chunk][first + (this.prefixBytes >> 2)] !== length) continue;
       const held = this.#arena.views[chunk];
-      const from = (unit << 3) + this.keyOffset;
+      const from = (first << 2) + this.keyOffset;
       if (sameBytes(held, from, viewOf(bytes), start, length)) return entry;
     }
   }
@@ -185,7 +188,7 @@ export class Table {
   #atHome(segment: number, hash: number): number {
     if (segment === 0) return 0;
     const words = this.#words[segment >>> CHUNK_SHIFT];
-    const at = (segment & UNIT_MASK) << 1;
+    const at = (segment & UNIT_MASK) << WORD_SHIFT;
     return words[at + ((hash & ((1 << (words[at + 1] & SLOTS_MASK)) - 1)) << 1)];
   }
 
@@ -193,7 +196,7 @@ export class Table {
   #firstOf(segment: number, hash: number): number {
     if (segment === 0) return 0;
     const words = this.#words[segment >>> CHUNK_SHIFT];
-    const at = (segment & UNIT_MASK) << 1;
+    const at = (segment & UNIT_MASK) << WORD_SHIFT;
     const mask = (1 << (words[at + 1] & SLOTS_MASK)) - 1;
     for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
       const entry = words[at + (slot << 1) + 1];
@@ -222,40 +225,41 @@ export class Table {
     if (this.#phase(root) !== 0) this.#toggleMark(next);
     const segment = this.#segments.find(root, hash);
     const slot = this.#segments.slotOf(segment, hash, old);
-    this.#words[segment >>> CHUNK_SHIFT][((segment & UNIT_MASK) << 1) + (slot << 1) + 1] = next;
+    this.#words[segment >>> CHUNK_SHIFT][((segment & UNIT_MASK) << WORD_SHIFT) + (slot << 1) + 1] =
+      next;
   }
 
   /** Removes an existing entry from the table. The caller must free it. */
   remove(root: number, hash: number, entry: number): void {
     const segment = this.#segments.find(root, hash);
     const words = this.#words[segment >>> CHUNK_SHIFT];
-    const at = (segment & UNIT_MASK) << 1;
+    const at = (segment & UNIT_MASK) << WORD_SHIFT;
     removeSlot(words, at, this.#segments.slotOf(segment, hash, entry));
-    this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << 1]--;
+    this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << WORD_SHIFT]--;
     if (words[at] << 3 < 1 << (words[at + 1] & SLOTS_MASK))
       this.#segments.shrinkAfterRemoval(root, hash);
   }
 
   /** Starts a pass over the current entries. The previous pass must be complete. */
   beginPass(root: number): void {
-    this.#words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << 1) + FORM] ^= PHASE;
+    this.#words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << WORD_SHIFT) + FORM] ^= PHASE;
   }
 
   /** Marks an entry as visited. Returns false if it was already visited or was added after the pass started. */
   pass(root: number, entry: number): boolean {
     const words = this.#words[entry >>> CHUNK_SHIFT];
-    const at = ((entry & UNIT_MASK) << 1) + (this.prefixBytes >> 2) + 1;
+    const at = ((entry & UNIT_MASK) << WORD_SHIFT) + (this.prefixBytes >> 2) + 1;
     if (words[at] < 0 === (this.#phase(root) !== 0)) return false;
     words[at] ^= MARK;
     return true;
   }
 
   #phase(root: number): number {
-    return this.#words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << 1) + FORM] & PHASE;
+    return this.#words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << WORD_SHIFT) + FORM] & PHASE;
   }
 
   #toggleMark(entry: number): void {
-    const at = ((entry & UNIT_MASK) << 1) + (this.prefixBytes >> 2) + 1;
+    const at = ((entry & UNIT_MASK) << WORD_SHIFT) + (this.prefixBytes >> 2) + 1;
     this.#words[entry >>> CHUNK_SHIFT][at] ^= MARK;
   }
 
@@ -269,7 +273,7 @@ export class Table {
     for (let ranges = MAX_EMPTY_RANGES; ; ranges--) {
       const segment = this.#segments.find(root, from | 0);
       if (segment === 0) return 0;
-      const held = this.#words[segment >>> CHUNK_SHIFT][(segment & UNIT_MASK) << 1];
+      const held = this.#words[segment >>> CHUNK_SHIFT][(segment & UNIT_MASK) << WORD_SHIFT];
       const span = 2 ** (32 - this.#segments.depth(segment));
       const end = (Math.floor(from / span) + 1) * span;
       let until = end;
@@ -296,7 +300,7 @@ export class Table {
       const segment = this.#iteratorSegment;
       if (segment === 0) return 0;
       const words = this.#words[segment >>> CHUNK_SHIFT];
-      const at = ((segment & UNIT_MASK) << 1) + 1;
+      const at = ((segment & UNIT_MASK) << WORD_SHIFT) + 1;
       for (let slot = this.#iteratorSlot - 1; slot > 0; slot--) {
         const entry = words[at + (slot << 1)];
         if (entry === 0) continue;
@@ -325,7 +329,7 @@ export class Table {
       const slots = this.#segments.slots(segment);
       const slot = prng.below(positions === 1 ? slots : Math.max(slots, 1024));
       if (slot === 0 || slot >= slots) continue;
-      const at = ((segment & UNIT_MASK) << 1) + (slot << 1);
+      const at = ((segment & UNIT_MASK) << WORD_SHIFT) + (slot << 1);
       const entry = this.#words[segment >>> CHUNK_SHIFT][at + 1];
       if (entry !== 0) return entry;
     }
@@ -357,7 +361,7 @@ export class Table {
     for (let from = 0; freed < most && this.size(root) > 0; ) {
       const segment = this.#segments.find(root, from | 0);
       const words = this.#words[segment >>> CHUNK_SHIFT];
-      const at = (segment & UNIT_MASK) << 1;
+      const at = (segment & UNIT_MASK) << WORD_SHIFT;
       const slots = this.#segments.slots(segment);
       const before = words[at];
       for (let slot = 1; slot < slots && freed < most; ) {
@@ -370,7 +374,7 @@ export class Table {
         this.#arena.free(entry);
         freed++;
       }
-      this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << 1] -= before - words[at];
+      this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << WORD_SHIFT] -= before - words[at];
       const span = 2 ** (32 - this.#segments.depth(segment));
       if (words[at] < before) this.#segments.shrinkAfterRemoval(root, from | 0);
       from = (Math.floor(from / span) + 1) * span;
@@ -418,7 +422,7 @@ export class Table {
     for (let left = most; left > 0; ) {
       this.#segments.compactSegment(root, from | 0);
       const segment = this.#segments.find(root, from | 0);
-      left -= this.#words[segment >>> CHUNK_SHIFT][(segment & UNIT_MASK) << 1] + 1;
+      left -= this.#words[segment >>> CHUNK_SHIFT][(segment & UNIT_MASK) << WORD_SHIFT] + 1;
       if (!this.#compactEntries(segment, moved)) return 0;
       const span = 2 ** (32 - this.#segments.depth(segment));
       from = (Math.floor(from / span) + 1) * span;
@@ -434,7 +438,7 @@ export class Table {
       const segment = this.#segments.at(root, position);
       if (segment === 0) break;
       const words = this.#words[segment >>> CHUNK_SHIFT];
-      const at = (segment & UNIT_MASK) << 1;
+      const at = (segment & UNIT_MASK) << WORD_SHIFT;
       const slots = this.#segments.slots(segment);
       for (let slot = 1; slot < slots; slot++) {
         if (words[at + (slot << 1) + 1] === 0) continue;
@@ -447,8 +451,8 @@ export class Table {
 
   #copyBlock(entry: number, next: number): void {
     const { views } = this.#arena;
-    const from = (entry & UNIT_MASK) << 3;
-    const to = (next & UNIT_MASK) << 3;
+    const from = (entry & UNIT_MASK) << BYTE_SHIFT;
+    const to = (next & UNIT_MASK) << BYTE_SHIFT;
     const length = this.entryBytes(entry);
     copyBytes(views[next >>> CHUNK_SHIFT], to, views[entry >>> CHUNK_SHIFT], from, length);
   }
@@ -456,7 +460,7 @@ export class Table {
   /** Moves a segment's entries out of sparse slabs. Returns false if the arena is full. */
   #compactEntries(segment: number, moved: ((old: number, next: number) => void) | null): boolean {
     const words = this.#words[segment >>> CHUNK_SHIFT];
-    const at = (segment & UNIT_MASK) << 1;
+    const at = (segment & UNIT_MASK) << WORD_SHIFT;
     const slots = this.#segments.slots(segment);
     for (let slot = 1; slot < slots; slot++) {
       const entry = words[at + (slot << 1) + 1];
@@ -479,7 +483,7 @@ export class Table {
     visit: (entry: number) => void,
   ): number {
     const words = this.#words[segment >>> CHUNK_SHIFT];
-    const at = (segment & UNIT_MASK) << 1;
+    const at = (segment & UNIT_MASK) << WORD_SHIFT;
     const slots = this.#segments.slots(segment);
     if (this.#order.length < slots) this.#order = new Float64Array(slots);
     const order = this.#order;

@@ -2,7 +2,8 @@
  * Implements short, growable arrays of 32-bit words. Each is one arena block, [count][words], and address 0 is the
  * empty list.
  */
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from './arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from './address.ts';
+import type { Arena } from './arena.ts';
 
 const MIN_BYTES = 16;
 
@@ -18,11 +19,11 @@ export class WordList {
   }
 
   at(list: number, index: number): number {
-    return this.#arena.words[list >>> CHUNK_SHIFT][((list & UNIT_MASK) << 1) + 1 + index];
+    return this.#arena.words[list >>> CHUNK_SHIFT][((list & UNIT_MASK) << WORD_SHIFT) + 1 + index];
   }
 
   set(list: number, index: number, word: number): void {
-    this.#arena.words[list >>> CHUNK_SHIFT][((list & UNIT_MASK) << 1) + 1 + index] = word;
+    this.#arena.words[list >>> CHUNK_SHIFT][((list & UNIT_MASK) << WORD_SHIFT) + 1 + index] = word;
   }
 
   /** Inserts a word at `index`. Returns the list's address, which may have changed. */
@@ -30,7 +31,7 @@ export class WordList {
     const list = this.#widen(old);
     const count = this.count(list);
     const words = this.#arena.words[list >>> CHUNK_SHIFT];
-    const at = ((list & UNIT_MASK) << 1) + 1;
+    const at = ((list & UNIT_MASK) << WORD_SHIFT) + 1;
     words.copyWithin(at + index + 1, at + index, at + count);
     words[at + index] = word;
     words[at - 1] = count + 1;
@@ -45,7 +46,7 @@ export class WordList {
       return 0;
     }
     const words = this.#arena.words[list >>> CHUNK_SHIFT];
-    const at = ((list & UNIT_MASK) << 1) + 1;
+    const at = ((list & UNIT_MASK) << WORD_SHIFT) + 1;
     words.copyWithin(at + index, at + index + 1, at + count + 1);
     words[at - 1] = count;
     return list;

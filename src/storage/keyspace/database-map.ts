@@ -10,7 +10,7 @@
  * Reading the map does not change the current key of store.ts, because keyspace events read the map in the middle of a
  * change to that key.
  */
-import { CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/address.ts';
 import { DATABASE_COUNT, DATABASE_MAP_TABLE, prefixOf } from './databases.ts';
 import { HEADER_BYTES, STRING_RAW } from './record.ts';
 import type { Store } from './store.ts';
@@ -89,7 +89,7 @@ export class DatabaseMap {
 
   #readPhysicalDb(record: number, database: number): number {
     const chunk = record >>> CHUNK_SHIFT;
-    const at = (record & UNIT_MASK) << 3;
+    const at = (record & UNIT_MASK) << BYTE_SHIFT;
     return this.#store.arena.bytes[chunk][at + HEADER_BYTES + NAME.length + database];
   }
 }

@@ -1,6 +1,6 @@
 /** Iterates over and samples keys, for SCAN, KEYS, RANDOMKEY and CLUSTER GETKEYSINSLOT. */
 import type { Prng } from '#base/prng.ts';
-import { CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
 import { endOfTables, firstTableOf, clientNameStart } from './databases.ts';
 import { HEADER_BYTES } from './record.ts';
 import type { Store } from './store.ts';
@@ -88,7 +88,7 @@ export class KeyScan {
   keyOf(record: number): Uint8Array {
     const { arena } = this.#store;
     const chunk = record >>> CHUNK_SHIFT;
-    const at = (record & UNIT_MASK) << 1;
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
     const start = (at << 2) + HEADER_BYTES;
     return arena.bytes[chunk].slice(start, start + arena.words[chunk][at + 2]);
   }

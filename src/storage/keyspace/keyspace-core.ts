@@ -5,8 +5,9 @@
  */
 import type { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
+import { Arena } from '#storage/data/arena.ts';
 import type { AdmittedKeys } from './admitted-keys.ts';
-import { DATABASE_MAP_TABLE } from './databases.ts';
+import { DATABASE_MAP_TABLE, TABLE_COUNT } from './databases.ts';
 import { DigestPass } from './digest/digest-pass.ts';
 import { EffectApplier } from './effects/applier.ts';
 import type { Conflict, Conflicts } from './effects/conflicts.ts';
@@ -50,6 +51,15 @@ const MAX_EVICTED = 200;
 const MAX_EVICTED_FAR_OVER = 2000;
 const FAR_OVER = 1.0625;
 
+export interface KeyspaceOptions {
+  /** Two 32-bit integers that clients cannot know; the same on all members. */
+  readonly hashSeed: readonly [number, number];
+  /** The most data that the keyspace may have to hold; 0 for no limit. Omit it for a small keyspace. */
+  readonly maxmemoryBytes?: number;
+  /** An empty arena. Tests use it to choose the range of addresses. */
+  readonly arena?: Arena;
+}
+
 export class KeyspaceCore {
   role: 'primary' | 'replica' = 'primary';
   /** Lookups hide expired keys without deleting them, as on a replica. No command may write while this is true. */
@@ -78,9 +88,9 @@ export class KeyspaceCore {
   readonly #applier: EffectApplier;
   readonly #compaction: Compaction;
 
-  /** @param hashSeed two 32-bit integers that clients cannot know; the same on all members. */
-  constructor(hashSeed: readonly [number, number]) {
-    const store = new Store(hashSeed, this.watches);
+  constructor({ hashSeed, maxmemoryBytes, arena = new Arena() }: KeyspaceOptions) {
+    if (maxmemoryBytes !== undefined) arena.expect(maxmemoryBytes || Infinity);
+    const store = new Store(hashSeed, this.watches, arena);
     this.store = store;
     this.#types = new TypeInstances(store);
     this.strings = this.apiOf(stringType);
@@ -292,7 +302,9 @@ export class KeyspaceCore {
     const { memory } = this.store;
     const isFarOver = memory.usedBytes > limitBytes * FAR_OVER;
     const maxKeys = isFarOver ? MAX_EVICTED_FAR_OVER : MAX_EVICTED;
-    return this.evictSlice(limitBytes, maxKeys) && memory.canAllocateAfterEviction(limitBytes);
+    // At the key limit, one key must leave even if memory is free.
+    const targetBytes = memory.hasMaxKeys ? Math.min(limitBytes, memory.usedBytes - 1) : limitBytes;
+    return this.evictSlice(targetBytes, maxKeys) && memory.canAllocateAfterEviction(limitBytes);
   }
 
   /** Evicts up to `maxKeys` keys while usage exceeds `limitBytes`. Returns false if no evictable key is left. */
@@ -444,7 +456,7 @@ export class KeyspaceCore {
   }
 
   /** Returns a pass that precomputes {@link digestOf} for these slots in steps. */
-  startDigestPass(first: number, last: number): DigestPass {
+  startDigestPass(first = 0, last = TABLE_COUNT - 1): DigestPass {
     return new DigestPass(this.store, first, last);
   }
 

@@ -16,13 +16,13 @@ import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, fromLatin1, latin1, scratchLatin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
-import { CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
 import { DatabaseMap } from './database-map.ts';
 import { DATABASE_COUNT, clientNameStart } from './databases.ts';
 import { EFFECT } from './effects/effects.ts';
 import { IndexSource } from './index-source.ts';
 import { KeyScan } from './key-scan.ts';
-import { KeyspaceCore } from './keyspace-core.ts';
+import { KeyspaceCore, type KeyspaceOptions } from './keyspace-core.ts';
 import { dropDatabase, dropSlot, flushAll } from './memory/flush.ts';
 import {
   HEADER_BYTES,
@@ -90,10 +90,9 @@ export class Keyspace extends KeyspaceCore {
   #head = 0;
   readonly #keyScan: KeyScan;
 
-  /** @param options.hashSeed two 32-bit integers that clients cannot know; the same on all members. */
-  constructor(options: { readonly hashSeed: readonly [number, number] }) {
+  constructor(options: KeyspaceOptions) {
     const { hashSeed } = options;
-    super(hashSeed);
+    super(options);
     this.random = new Prng(hashSeed[0] ^ hashSeed[1]);
     this.#keyScan = new KeyScan(this.store);
     this.databaseMap = new DatabaseMap(this.store, this.strings);
@@ -563,7 +562,7 @@ export class Keyspace extends KeyspaceCore {
   #visit(record: number, visit: KeyVisitor): void {
     const { arena } = this.store;
     const chunk = record >>> CHUNK_SHIFT;
-    const at = (record & UNIT_MASK) << 1;
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
     const start = (at << 2) + HEADER_BYTES;
     const end = start + arena.words[chunk][at + 2];
     const bytes = arena.bytes[chunk];
@@ -574,7 +573,7 @@ export class Keyspace extends KeyspaceCore {
   #openRecord(record: number): KeyType {
     const { arena, index } = this.store;
     const chunk = record >>> CHUNK_SHIFT;
-    const at = (record & UNIT_MASK) << 1;
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
     const words = arena.words[chunk];
     const head = words[at];
     const heapPosition = words[at + 1];

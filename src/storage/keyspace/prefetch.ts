@@ -7,7 +7,8 @@
  *
  * Invariant: the bytes of prefetched keys do not change until {@link Prefetcher.forget}.
  */
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import type { Table } from '#storage/data/table.ts';
 import { tableOf } from './databases.ts';
 import { HEADER_BYTES, TYPE_MASK, TYPE_STRING } from './record.ts';
@@ -106,7 +107,7 @@ export class Prefetcher {
   #readRecord(record: number): number {
     if (record === 0) return 0;
     const chunk = record >>> CHUNK_SHIFT;
-    const at = (record & UNIT_MASK) << 1;
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
     const words = this.#arena.words[chunk];
     const valueAt = (at << 2) + HEADER_BYTES + words[at + 2];
     if ((words[at] & TYPE_MASK) !== TYPE_STRING) {
@@ -122,7 +123,7 @@ export class Prefetcher {
   /** Reads the start of a collection, which is all of a small one. */
   #readCollection(root: number): number {
     const words = this.#arena.words[root >>> CHUNK_SHIFT];
-    const at = (root & UNIT_MASK) << 1;
+    const at = (root & UNIT_MASK) << WORD_SHIFT;
     const end = Math.min(at + COLLECTION_LINES * LINE_WORDS, words.length);
     let seen = 0;
     for (let i = at; i < end; i += LINE_WORDS) seen ^= words[i];

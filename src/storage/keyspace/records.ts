@@ -4,7 +4,8 @@
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import {
   CURSOR_AT,
   ENCODING_MASK,
@@ -31,7 +32,7 @@ export function typeOfRecord(arena: Arena, record: number, head: number): ValueT
 /** Position of the last byte of a record's value in its chunk. */
 function lastByteOf(arena: Arena, record: number): number {
   const words = arena.words[record >>> CHUNK_SHIFT];
-  const at = (record & UNIT_MASK) << 1;
+  const at = (record & UNIT_MASK) << WORD_SHIFT;
   return (at << 2) + HEADER_BYTES + words[at + 2] + words[at + 3] - 1;
 }
 
@@ -59,7 +60,7 @@ export class Records {
     const capacity = minCapacity > valueLength ? minCapacity : valueLength;
     const record = this.#arena.alloc(HEADER_BYTES + keyLength + capacity);
     const chunk = record >>> CHUNK_SHIFT;
-    const at = (record & UNIT_MASK) << 1;
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
     const words = this.#arena.words[chunk];
     words[at] = head;
     words[at + 1] = 0;
@@ -71,7 +72,7 @@ export class Records {
   }
 
   typeOf(record: number): ValueType {
-    const head = this.#arena.words[record >>> CHUNK_SHIFT][(record & UNIT_MASK) << 1];
+    const head = this.#arena.words[record >>> CHUNK_SHIFT][(record & UNIT_MASK) << WORD_SHIFT];
     return typeOfRecord(this.#arena, record, head);
   }
 
@@ -81,19 +82,19 @@ export class Records {
   }
 
   encodingOf(record: number): number {
-    const head = this.#arena.words[record >>> CHUNK_SHIFT][(record & UNIT_MASK) << 1];
+    const head = this.#arena.words[record >>> CHUNK_SHIFT][(record & UNIT_MASK) << WORD_SHIFT];
     return (head >>> ENCODING_SHIFT) & ENCODING_MASK;
   }
 
   setEncodingOf(record: number, encoding: number): void {
     const words = this.#arena.words[record >>> CHUNK_SHIFT];
-    const at = (record & UNIT_MASK) << 1;
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
     words[at] = (words[at] & ~(ENCODING_MASK << ENCODING_SHIFT)) | (encoding << ENCODING_SHIFT);
   }
 
   /** True for a hash with field expiry. */
   isTimed(record: number): boolean {
-    const head = this.#arena.words[record >>> CHUNK_SHIFT][(record & UNIT_MASK) << 1];
+    const head = this.#arena.words[record >>> CHUNK_SHIFT][(record & UNIT_MASK) << WORD_SHIFT];
     return (head & TIMED_HASH_MASK) === TIMED_HASH;
   }
 
@@ -127,16 +128,16 @@ export class Records {
 
   /** Returns the record's position in the expiry heap + 1, or 0 if it does not expire. */
   heapPositionOf(record: number): number {
-    return this.#arena.words[record >>> CHUNK_SHIFT][((record & UNIT_MASK) << 1) + 1];
+    return this.#arena.words[record >>> CHUNK_SHIFT][((record & UNIT_MASK) << WORD_SHIFT) + 1];
   }
 
   setHeapPositionOf(record: number, position: number): void {
-    this.#arena.words[record >>> CHUNK_SHIFT][((record & UNIT_MASK) << 1) + 1] = position;
+    this.#arena.words[record >>> CHUNK_SHIFT][((record & UNIT_MASK) << WORD_SHIFT) + 1] = position;
   }
 
   keyOf(record: number, range: ByteRange): void {
     const chunk = record >>> CHUNK_SHIFT;
-    const at = (record & UNIT_MASK) << 1;
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
     const start = (at << 2) + HEADER_BYTES;
     const end = start + this.#arena.words[chunk][at + 2];
     range.set(this.#arena.bytes[chunk], this.#arena.views[chunk], start, end);
@@ -163,7 +164,7 @@ export class Records {
   }
 
   #valueAt(record: number): number {
-    const at = (record & UNIT_MASK) << 1;
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
     return (at << 2) + HEADER_BYTES + this.#arena.words[record >>> CHUNK_SHIFT][at + 2];
   }
 }

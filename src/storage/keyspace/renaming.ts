@@ -3,7 +3,7 @@
  */
 import { copyBytes } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
-import { CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
 import { EFFECT } from './effects/effects.ts';
 import { HEADER_BYTES, KEY_TIME_AT, TYPE_STRING } from './record.ts';
 import type { Store } from './store.ts';
@@ -105,14 +105,14 @@ function insertLike(
 ): void {
   const { arena } = store;
   const words = arena.words[old >>> CHUNK_SHIFT];
-  const at = (old & UNIT_MASK) << 1;
+  const at = (old & UNIT_MASK) << WORD_SHIFT;
   const length = words[at + 3];
   const type = store.records.typeOf(old);
   const encoding = store.records.encodingOf(old);
   const record = store.makeRecord(key, start, end, type, encoding, length, 0);
   copyBytes(
     arena.views[record >>> CHUNK_SHIFT],
-    ((record & UNIT_MASK) << 3) + HEADER_BYTES + end - start,
+    ((record & UNIT_MASK) << BYTE_SHIFT) + HEADER_BYTES + end - start,
     arena.views[old >>> CHUNK_SHIFT],
     (at << 2) + HEADER_BYTES + words[at + 2],
     length,

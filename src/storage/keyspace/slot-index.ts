@@ -7,13 +7,15 @@
  * the heap if and only if it has an expiry or is a hash that is scheduled for field expiry. The heap may also hold
  * records of deleted slots and databases that are not freed yet.
  */
+import { UNIT_BYTES } from '#storage/data/address.ts';
 import type { Arena } from '#storage/data/arena.ts';
-import type { Table } from '#storage/data/table.ts';
+import { ROOT_BYTES, type Table } from '#storage/data/table.ts';
 import { TABLE_COUNT } from './databases.ts';
 import { ExpiryHeap } from './memory/expiry-heap.ts';
 
-/** Bytes of the root of a table. */
-export const TABLE_ROOT_BYTES = 16;
+/** The roots of many tables share a block. Each needs an address, so it is padded to whole address units. */
+export const TABLE_ROOT_BYTES = Math.max(ROOT_BYTES, UNIT_BYTES);
+export const TABLE_ROOT_UNITS = (TABLE_ROOT_BYTES / UNIT_BYTES) | 0;
 
 export class SlotIndex {
   /** The block of all roots. */
@@ -40,6 +42,6 @@ export class SlotIndex {
 
   /** The root of a slot's table. */
   rootOf(slot: number): number {
-    return this.roots + slot * (TABLE_ROOT_BYTES / 8);
+    return this.roots + slot * TABLE_ROOT_UNITS;
   }
 }

@@ -14,7 +14,8 @@ import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
 import { copyBytes, sameBytes, viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
-import { Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import { Table } from '#storage/data/table.ts';
 import { AdmittedKeys } from './admitted-keys.ts';
 import { Digest } from './digest/digest.ts';
@@ -68,9 +69,9 @@ const MAX_CACHED_KEY_BYTES = 64;
 const NONE = new Uint8Array(0);
 
 export class Store implements TypeStore {
-  readonly arena = new Arena();
-  readonly records = new Records(this.arena);
-  readonly accessTimes = new AccessTimes(this.arena);
+  readonly arena: Arena;
+  readonly records: Records;
+  readonly accessTimes: AccessTimes;
   readonly table: Table;
   readonly values: Values;
   /** Reads records without disturbing the cursors that commands use. */
@@ -132,8 +133,10 @@ export class Store implements TypeStore {
   readonly #ownKey = new ByteRange();
   readonly #absentKey = new DataView(new ArrayBuffer(MAX_CACHED_KEY_BYTES));
 
-  constructor(hashSeed: readonly [number, number], watches: Watches) {
-    const { arena } = this;
+  constructor(hashSeed: readonly [number, number], watches: Watches, arena: Arena) {
+    this.arena = arena;
+    this.records = new Records(arena);
+    this.accessTimes = new AccessTimes(arena);
     this.watches = watches;
     this.table = new Table(arena, PREFIX_BYTES, hashSeed);
     this.values = new Values(arena, hashSeed, DECLARATIONS);
@@ -214,7 +217,7 @@ export class Store implements TypeStore {
     const view = viewOf(bytes);
     if (record === 0) return sameBytes(this.#absentKey, 0, view, start, end - start);
     const chunk = record >>> CHUNK_SHIFT;
-    const at = (record & UNIT_MASK) << 1;
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
     if (this.arena.words[chunk][at + 2] !== end - start) return false;
     return sameBytes(this.arena.views[chunk], (at << 2) + HEADER_BYTES, view, start, end - start);
   }

@@ -3,6 +3,7 @@
  * and so on) keep their Redis names. Holdfast-specific fields have their own section. Redis fields that have no
  * meaningful value here are omitted; test/conformance/info.test.ts lists them.
  */
+import { UNIT_BYTES } from '#storage/data/address.ts';
 import type { CommandIndex } from '#engine/commands/command-index.ts';
 import { fragmentationOf } from './fragmentation.ts';
 import type { InfoData } from './info-data.ts';
@@ -129,6 +130,7 @@ function memory({ memory: m, clients: c, scripts: s }: InfoData): Fields {
     ['maxmemory_clients', c.limitBytes],
     ['max_value_bytes', c.maxValueBytes],
     ['max_reply_bytes', c.maxReplyBytes],
+    ['mem_address_unit', UNIT_BYTES],
     ['mem_stranded', m.strandedBytes],
     ['allocator_frag_ratio', allocatorRatio.toFixed(2)],
     ['allocator_frag_bytes', wastedBytes],

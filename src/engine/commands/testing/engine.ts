@@ -15,6 +15,7 @@ import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
 import type { EngineVersion } from '#base/engine-version.ts';
 import { engineOf } from '#engine/commands/server/version.ts';
 import { admittedCommands, COMMANDS } from '#engine/commands/table.ts';
+import { testArena } from '#storage/data/testing/arena.ts';
 import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 import { RequestDecoder } from '#protocol/resp/decoder.ts';
@@ -54,7 +55,7 @@ export class Engine {
 
   constructor(hashSeed: readonly [number, number] = [1, 2], level?: EngineVersion) {
     this.#index = level === undefined ? INDEX : new CommandIndex(admittedCommands(true, level));
-    this.keyspace = new Keyspace({ hashSeed });
+    this.keyspace = new Keyspace({ hashSeed, arena: testArena() });
     this.#settings = new ServerSettings(this.keyspace.limits);
     this.keyspace.nowMs = 1_700_000_000_000;
   }

@@ -2,7 +2,7 @@
 import { scratchLatin1 } from '#base/bytes.ts';
 import type { Arena } from '#storage/data/arena.ts';
 import type { ScoreTree } from '#storage/data/sorted-set/score-tree.ts';
-import { ENTRY_OFFSET, type Terms } from './terms.ts';
+import type { Terms } from './terms.ts';
 
 /** A dictionary holds either strings or numbers. */
 export type TermValue = string | number;
@@ -49,8 +49,7 @@ export class Dictionary {
     if (this.size === 0) return 0;
     const key = sortKeyOf(value);
     const text = textOf(value);
-    const term =
-      this.#tree.findNotAfter(this.#root, key, scratchLatin1(text), 0, text.length) - ENTRY_OFFSET;
+    const term = this.#tree.findNotAfter(this.#root, key, scratchLatin1(text), 0, text.length);
     return this.#terms.sortKey(term) === key && this.#terms.hasText(term, text) ? term : 0;
   }
 
@@ -60,7 +59,7 @@ export class Dictionary {
     const key = sortKeyOf(value);
     const text = textOf(value);
     const term = this.#terms.create(this.number, key, text);
-    this.#tree.insert(this.#root, key, term + ENTRY_OFFSET, scratchLatin1(text), 0, text.length);
+    this.#tree.insert(this.#root, key, term, scratchLatin1(text), 0, text.length);
     this.size++;
     this.version++;
     return term;
@@ -84,6 +83,6 @@ export class Dictionary {
   /** Returns the term with this rank, which must exist. */
   at(rank: number): number {
     this.#tree.seek(this.#root, rank);
-    return this.#tree.entry - ENTRY_OFFSET;
+    return this.#tree.entry;
   }
 }

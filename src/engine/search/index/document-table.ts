@@ -2,7 +2,8 @@
 import { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
 import { slotOfKey } from '#base/slot.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import { ROOT_BYTES, Table } from '#storage/data/table.ts';
 import { clientNameStart } from '#storage/keyspace/databases.ts';
 import { setWordAt, WORD_BYTES, wordAt } from './blocks.ts';
@@ -113,7 +114,7 @@ export class DocumentTable {
   keyOf(doc: number): ByteRange {
     const entry = this.#get(doc, ENTRY);
     const chunk = entry >>> CHUNK_SHIFT;
-    const start = ((entry & UNIT_MASK) << 3) + this.#table.keyOffset;
+    const start = ((entry & UNIT_MASK) << BYTE_SHIFT) + this.#table.keyOffset;
     this.#key.set(
       this.#arena.bytes[chunk],
       this.#arena.views[chunk],

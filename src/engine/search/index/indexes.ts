@@ -1,6 +1,6 @@
 /** Holds the search indexes of one data member and passes key changes to them. They cover logical database 0. */
 import type { ByteRange } from '#base/byte-range.ts';
-import { MAX_CHUNKS } from '#storage/data/arena-chunks.ts';
+import { MAX_CHUNKS } from '#storage/data/address.ts';
 import { Arena } from '#storage/data/arena.ts';
 import { fitsBackfill } from '#storage/keyspace/index-catalog.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';

@@ -14,7 +14,7 @@ import { ScoreTree } from '#storage/data/sorted-set/score-tree.ts';
 import { setWordAt, WORD_BYTES, wordAt, wordsAt } from './blocks.ts';
 import { Dictionary, type TermValue } from './dictionary.ts';
 import type { DocumentTable } from './document-table.ts';
-import { Terms } from './terms.ts';
+import { TERM_HEADER_BYTES, Terms } from './terms.ts';
 
 const POSITION = 1;
 const FREQUENCY = 2;
@@ -31,7 +31,7 @@ export class TermIndex {
   readonly #documents: DocumentTable;
 
   constructor(arena: Arena, documents: DocumentTable, dictionaryCount: number) {
-    const tree = new ScoreTree(arena);
+    const tree = new ScoreTree(arena, TERM_HEADER_BYTES);
     this.#arena = arena;
     this.#documents = documents;
     this.terms = new Terms(arena);

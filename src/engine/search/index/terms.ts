@@ -1,22 +1,21 @@
 /**
  * Stores terms and their posting lists. A term is the address of a block:
  *
- *     [document count][posting list][sort key f64][text length][dictionary][text]
+ *     [sort key f64][text length][dictionary][document count][posting list][text]
  *
- * From the sort key on, the block has the layout of a ScoreTree entry. A posting list is an unordered array of document
+ * The block is also the term's ScoreTree entry. A posting list is an unordered array of document
  * numbers. A term with one document stores that number in place of the list's address.
  */
 import { latin1 } from '#base/bytes.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, FLOAT_SHIFT, UNIT_MASK } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import { setWordAt, WORD_BYTES, wordAt, wordsAt } from './blocks.ts';
 
-/** The distance from a term to its tree entry, in address units. */
-export const ENTRY_OFFSET = 1;
-const COUNT = 0;
-const POSTINGS = 1;
-const LENGTH = 4;
-const DICTIONARY = 5;
-const HEADER_BYTES = 24;
+const LENGTH = 2;
+const DICTIONARY = 3;
+const COUNT = 4;
+const POSTINGS = 5;
+export const TERM_HEADER_BYTES = 24;
 
 export class Terms {
   readonly #arena: Arena;
@@ -27,11 +26,11 @@ export class Terms {
 
   create(dictionary: number, sortKey: number, text: string): number {
     const arena = this.#arena;
-    const term = arena.alloc(HEADER_BYTES + text.length);
+    const term = arena.alloc(TERM_HEADER_BYTES + text.length);
     setWordAt(arena, term, COUNT, 0);
     setWordAt(arena, term, LENGTH, text.length);
     setWordAt(arena, term, DICTIONARY, dictionary);
-    arena.floats[term >>> CHUNK_SHIFT][(term & UNIT_MASK) + ENTRY_OFFSET] = sortKey;
+    arena.floats[term >>> CHUNK_SHIFT][(term & UNIT_MASK) << FLOAT_SHIFT] = sortKey;
     const bytes = arena.bytes[term >>> CHUNK_SHIFT];
     const start = textStart(term);
     for (let i = 0; i < text.length; i++) bytes[start + i] = text.charCodeAt(i);
@@ -49,7 +48,7 @@ export class Terms {
 
   /** The sort key of a numeric term is its value. */
   sortKey(term: number): number {
-    return this.#arena.floats[term >>> CHUNK_SHIFT][(term & UNIT_MASK) + ENTRY_OFFSET];
+    return this.#arena.floats[term >>> CHUNK_SHIFT][(term & UNIT_MASK) << FLOAT_SHIFT];
   }
 
   text(term: number): string {
@@ -120,5 +119,5 @@ export class Terms {
 }
 
 function textStart(term: number): number {
-  return ((term & UNIT_MASK) << 3) + HEADER_BYTES;
+  return ((term & UNIT_MASK) << BYTE_SHIFT) + TERM_HEADER_BYTES;
 }

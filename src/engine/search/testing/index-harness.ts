@@ -3,6 +3,7 @@ import { fromLatin1, latin1, utf8 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { complete, type Steps } from '#base/steps.ts';
 import { Arena } from '#storage/data/arena.ts';
+import { FIRST_TEST_CHUNK } from '#storage/data/testing/arena.ts';
 import { createDocument } from '#storage/json/document/splitter.ts';
 import { Budget, MAX_DOCUMENT_BYTES } from '#storage/json/limits.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
@@ -40,7 +41,7 @@ export class IndexHarness extends Driver {
     this.keyspace,
     this.vectors,
     this.limits,
-    () => new Arena(1, 1 + this.arenaChunks, true),
+    () => new Arena(FIRST_TEST_CHUNK, FIRST_TEST_CHUNK + this.arenaChunks, true),
   );
   readonly schema: IndexSchema;
   protocol: 2 | 3 = 2;

@@ -3,7 +3,9 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
+import { MAX_CHUNKS, UNIT_BYTES } from '#storage/data/address.ts';
 import { Arena, ArenaFullError } from '#storage/data/arena.ts';
+import { FIRST_NEGATIVE_CHUNK, testArena } from '#storage/data/testing/arena.ts';
 import { Hash } from './hash.ts';
 
 function shown({ bytes, start, end }: ByteRange): string {
@@ -90,7 +92,7 @@ class Checked {
 test('a small hash behaves like a Map and keeps insertion order', () => {
   for (let seed = 1; seed <= 30; seed++) {
     const random = new Prng(seed);
-    const arena = new Arena();
+    const arena = testArena();
     const checked = new Checked(arena);
     const longest = [5, 30, 255][seed % 3];
     for (let step = 0; step < 400; step++) {
@@ -106,7 +108,7 @@ test('a small hash behaves like a Map and keeps insertion order', () => {
 });
 
 test('find works within and after runs of equally sized pairs, and stops at the last pair', () => {
-  const checked = new Checked(new Arena());
+  const checked = new Checked(testArena());
   // Consecutive runs share the field length, the value length or the total length.
   const sizes = [
     [6, 2],
@@ -128,7 +130,7 @@ test('find works within and after runs of equally sized pairs, and stops at the 
 test('a hash behaves like a Map while it grows beyond 10^5 fields and shrinks to empty', () => {
   const seed = 5;
   const random = new Prng(seed);
-  const arena = new Arena(1023);
+  const arena = new Arena(FIRST_NEGATIVE_CHUNK - 1);
   const checked = new Checked(arena);
   const other = new Checked(arena);
   other.set('a', 'b');
@@ -144,13 +146,13 @@ test('a hash behaves like a Map while it grows beyond 10^5 fields and shrinks to
   other.check();
   for (const field of [...checked.model.keys()].toReversed()) checked.delete(field);
   checked.check();
-  expect(arena.usedBytes, `seed ${seed}`).toBeLessThanOrEqual(usedBytes + 8);
+  expect(arena.usedBytes, `seed ${seed}`).toBeLessThanOrEqual(usedBytes + UNIT_BYTES);
   checked.free();
-  expect(arena.usedBytes).toBe(usedBytes - 8);
+  expect(arena.usedBytes).toBe(usedBytes - UNIT_BYTES);
 });
 
 test('fields and values can be megabytes long, and a value can be replaced by one of any length', () => {
-  const arena = new Arena();
+  const arena = testArena();
   const lengths = [0, 1, 255, 256, 4096, 70_000, 4_500_000];
   for (const length of lengths) {
     const checked = new Checked(arena);
@@ -168,7 +170,7 @@ test('fields and values can be megabytes long, and a value can be replaced by on
 });
 
 test('a hash stays packed up to 64 fields, 255 bytes per field or value and 4096 bytes in total', () => {
-  const arena = new Arena();
+  const arena = testArena();
   const isPacked = (fields: number, fieldLength: number, valueLength: number): boolean => {
     const checked = new Checked(arena);
     for (let i = 0; i < fields; i++) {
@@ -193,7 +195,7 @@ test('a hash stays packed up to 64 fields, 255 bytes per field or value and 4096
 test('a scan returns each stable field exactly once while other fields are added and removed', () => {
   for (const seed of [1, 2, 3]) {
     const random = new Prng(seed);
-    const checked = new Checked(new Arena(), [seed, 2]);
+    const checked = new Checked(testArena(), [seed, 2]);
     for (let i = 0; i < 3000; i++) checked.set(`stays${i}`, `${i}`);
     const seen: string[] = [];
     let cursor = 0;
@@ -220,7 +222,7 @@ test('a scan returns each stable field exactly once while other fields are added
 test('random eventually returns every field, in packed and table form', () => {
   for (const size of [1, 60, 600]) {
     const random = new Prng(size);
-    const checked = new Checked(new Arena());
+    const checked = new Checked(testArena());
     checked.hash.open(checked.root);
     expect(checked.hash.random(random)).toBe(false);
     for (let i = 0; i < size; i++) checked.set(`f${i}`, 'v');
@@ -236,7 +238,7 @@ test('random eventually returns every field, in packed and table form', () => {
 
 test('a copy is equal to and independent of its source, in packed and table form', () => {
   for (const size of [0, 50, 5000]) {
-    const arena = new Arena();
+    const arena = testArena();
     const checked = new Checked(arena);
     for (let i = 0; i < size; i++) checked.set(`f${i}`, `${i}`);
     const copy = new Checked(arena);
@@ -255,12 +257,12 @@ test('a copy is equal to and independent of its source, in packed and table form
 
 test('memoryBytes matches the used bytes of the arena', () => {
   for (const size of [0, 1, 64, 65, 400]) {
-    const arena = new Arena();
+    const arena = testArena();
     const checked = new Checked(arena);
     for (let i = 0; i < size; i++) checked.set(`field${i}`, 'v'.repeat(i % 50));
     expect(checked.hash.memoryBytes(checked.root)).toBe(arena.usedBytes);
   }
-  const arena = new Arena();
+  const arena = testArena();
   const checked = new Checked(arena);
   for (let i = 0; i < 20_000; i++) checked.set(`field${i}`, 'v'.repeat(i % 50));
   const ratio = checked.hash.memoryBytes(checked.root) / arena.usedBytes;
@@ -269,7 +271,7 @@ test('memoryBytes matches the used bytes of the arena', () => {
 
 test('compaction preserves the content of hashes and releases memory', () => {
   const random = new Prng(9);
-  const arena = new Arena();
+  const arena = testArena();
   const all: Checked[] = [];
   for (let i = 0; i < 20_000; i++) {
     const checked = new Checked(arena);
@@ -300,7 +302,7 @@ test('compaction preserves the content of hashes and releases memory', () => {
 
 test('setting a field changes nothing if any of its allocations fails', () => {
   for (const size of [10, 64, 65, 300]) {
-    const arena = new Arena(2046, 2048);
+    const arena = new Arena(MAX_CHUNKS - 2);
     const checked = new Checked(arena);
     const filled: number[] = [];
     const fill = (): void => {

@@ -13,7 +13,8 @@
 import { ByteRange } from '#base/byte-range.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
 import type { Prng } from '#base/prng.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import { ROOT_BYTES, TABLE, Table } from '#storage/data/table.ts';
 import { Packed } from './packed.ts';
 
@@ -66,7 +67,7 @@ export class Hash {
 
   /** Whether it is one block, so that copying it is cheap. */
   isPacked(root: number): boolean {
-    return this.#arena.words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << 1) + 1] < TABLE;
+    return this.#arena.words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << WORD_SHIFT) + 1] < TABLE;
   }
 
   /** Moves to the field bytes[start, end). Returns false if it does not exist. */
@@ -98,7 +99,7 @@ export class Hash {
   /** Moves to the field after the one that `first` or `next` selected. */
   next(): boolean {
     if (!this.#openIsPacked) return this.#selectEntryIfAny(this.#table.next());
-    const at = ((this.#open & UNIT_MASK) << 3) + this.#at;
+    const at = ((this.#open & UNIT_MASK) << BYTE_SHIFT) + this.#at;
     return this.#selectAt(this.#packed.after(this.#open, at));
   }
 
@@ -275,7 +276,7 @@ export class Hash {
     const chunk = entry >>> CHUNK_SHIFT;
     const bytes = this.#arena.bytes[chunk];
     const view = this.#arena.views[chunk];
-    const start = ((entry & UNIT_MASK) << 3) + this.#table.keyOffset;
+    const start = ((entry & UNIT_MASK) << BYTE_SHIFT) + this.#table.keyOffset;
     const middle = start + this.#table.keyLength(entry);
     this.field.set(bytes, view, start, middle);
     this.value.set(bytes, view, middle, middle + this.#table.valueLength(entry));
@@ -294,7 +295,7 @@ export class Hash {
   /** Moves to the pair at `pair`. Returns false at the end of the block. */
   #selectAt(pair: number): boolean {
     if (pair >= this.#packed.end(this.#open)) return false;
-    this.#at = pair - ((this.#open & UNIT_MASK) << 3);
+    this.#at = pair - ((this.#open & UNIT_MASK) << BYTE_SHIFT);
     this.#selectPair(pair);
     return true;
   }
@@ -353,7 +354,8 @@ export class Hash {
 
   #writeValue(entry: number, value: Uint8Array, start: number, length: number): void {
     if (length === 0) return;
-    const at = ((entry & UNIT_MASK) << 3) + this.#table.keyOffset + this.#table.keyLength(entry);
+    const at =
+      ((entry & UNIT_MASK) << BYTE_SHIFT) + this.#table.keyOffset + this.#table.keyLength(entry);
     copyBytes(this.#arena.views[entry >>> CHUNK_SHIFT], at, viewOf(value), start, length);
   }
 
@@ -367,8 +369,8 @@ export class Hash {
     const next = this.#arena.allocOrNone(ROOT_BYTES);
     if (next === 0) return root;
     const { views } = this.#arena;
-    const from = (root & UNIT_MASK) << 3;
-    const to = (next & UNIT_MASK) << 3;
+    const from = (root & UNIT_MASK) << BYTE_SHIFT;
+    const to = (next & UNIT_MASK) << BYTE_SHIFT;
     copyBytes(views[next >>> CHUNK_SHIFT], to, views[root >>> CHUNK_SHIFT], from, ROOT_BYTES);
     this.#arena.free(root);
     return next;

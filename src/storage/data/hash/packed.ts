@@ -8,7 +8,8 @@
  * new address. If a pair does not fit (`canHold`), the caller must convert the block to a table.
  */
 import { copyBytes, sameBytes, tailOf, viewOf } from '#base/copy.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 
 const HEADER = 8;
 const PAIR_HEADER = 2;
@@ -37,7 +38,7 @@ export class Packed {
   canHold(root: number, old: number, fieldLength: number, valueLength: number): boolean {
     if (fieldLength > MAX_LENGTH || valueLength > MAX_LENGTH) return false;
     const words = this.#words[root >>> CHUNK_SHIFT];
-    const at = (root & UNIT_MASK) << 1;
+    const at = (root & UNIT_MASK) << WORD_SHIFT;
     const used = words[at + 1];
     if (old === -1) {
       return words[at] < MAX_PAIRS && used + PAIR_HEADER + fieldLength + valueLength <= MAX_BYTES;
@@ -73,7 +74,7 @@ export class Packed {
 
   /** Returns the offset of the first pair, or the end if there is none. */
   first(root: number): number {
-    return ((root & UNIT_MASK) << 3) + HEADER;
+    return ((root & UNIT_MASK) << BYTE_SHIFT) + HEADER;
   }
 
   /** Returns the offset of the pair after `pair`, or the end if there is none. */
@@ -84,11 +85,11 @@ export class Packed {
 
   /** Where the last pair ends. */
   end(root: number): number {
-    return ((root & UNIT_MASK) << 3) + this.usedBytes(root);
+    return ((root & UNIT_MASK) << BYTE_SHIFT) + this.usedBytes(root);
   }
 
   usedBytes(root: number): number {
-    return this.#words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << 1) + 1];
+    return this.#words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << WORD_SHIFT) + 1];
   }
 
   fieldStart(pair: number): number {
@@ -118,11 +119,11 @@ export class Packed {
     const used = this.usedBytes(root);
     const next = this.#resize(root, used, used + PAIR_HEADER + fieldLength + valueLength);
     const words = this.#words[next >>> CHUNK_SHIFT];
-    const at = (next & UNIT_MASK) << 1;
+    const at = (next & UNIT_MASK) << WORD_SHIFT;
     words[at]++;
     words[at + 1] = used + PAIR_HEADER + fieldLength + valueLength;
     const view = this.#arena.views[next >>> CHUNK_SHIFT];
-    const pair = ((next & UNIT_MASK) << 3) + used;
+    const pair = ((next & UNIT_MASK) << BYTE_SHIFT) + used;
     view.setUint8(pair, fieldLength);
     view.setUint8(pair + 1, valueLength);
     copyBytes(view, pair + PAIR_HEADER, viewOf(field), fieldStart, fieldLength);
@@ -136,13 +137,13 @@ export class Packed {
   setValue(root: number, pair: number, value: Uint8Array, start: number, end: number): number {
     const length = end - start;
     const change = length - this.valueLength(root, pair);
-    const offset = pair - ((root & UNIT_MASK) << 3);
+    const offset = pair - ((root & UNIT_MASK) << BYTE_SHIFT);
     let next = root;
     if (change > 0) {
       const used = this.usedBytes(root);
       next = this.#resize(root, used, used + change);
     }
-    const at = ((next & UNIT_MASK) << 3) + offset;
+    const at = ((next & UNIT_MASK) << BYTE_SHIFT) + offset;
     const valueAt = at + PAIR_HEADER + this.fieldLength(next, at);
     if (change !== 0) this.#moveTail(next, this.after(next, at), change);
     this.#arena.bytes[next >>> CHUNK_SHIFT][at + 1] = length;
@@ -154,7 +155,7 @@ export class Packed {
   remove(root: number, pair: number): number {
     const after = this.after(root, pair);
     this.#moveTail(root, after, pair - after);
-    this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << 1]--;
+    this.#words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << WORD_SHIFT]--;
     return this.#shrink(root);
   }
 
@@ -178,15 +179,15 @@ export class Packed {
 
   #setHeader(root: number, count: number, used: number): void {
     const words = this.#words[root >>> CHUNK_SHIFT];
-    const at = (root & UNIT_MASK) << 1;
+    const at = (root & UNIT_MASK) << WORD_SHIFT;
     words[at] = count;
     words[at + 1] = used;
   }
 
   #copyTo(from: number, to: number, count: number): void {
     const { views } = this.#arena;
-    const fromAt = (from & UNIT_MASK) << 3;
-    const toAt = (to & UNIT_MASK) << 3;
+    const fromAt = (from & UNIT_MASK) << BYTE_SHIFT;
+    const toAt = (to & UNIT_MASK) << BYTE_SHIFT;
     copyBytes(views[to >>> CHUNK_SHIFT], toAt, views[from >>> CHUNK_SHIFT], fromAt, count);
   }
 
@@ -196,7 +197,7 @@ export class Packed {
     if (from < end) {
       this.#arena.bytes[root >>> CHUNK_SHIFT].copyWithin(from + change, from, end);
     }
-    this.#words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << 1) + 1] += change;
+    this.#words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << WORD_SHIFT) + 1] += change;
   }
 
   /** Ensures capacity for `wanted` bytes, moving the `used` bytes to a larger block if necessary. */

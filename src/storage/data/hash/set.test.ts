@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
-import { Arena } from '#storage/data/arena.ts';
+import { testArena } from '#storage/data/testing/arena.ts';
 import { SetValue } from './set.ts';
 
 function members(set: SetValue, root: number): string[] {
@@ -21,7 +21,7 @@ test('small and large sets behave like a JavaScript Set', () => {
     [3, 150_000, 250_000],
   ]) {
     const random = new Prng(seed);
-    const arena = new Arena();
+    const arena = testArena();
     const set = new SetValue(arena, [seed, 7]);
     const model = new Set<string>();
     let root = set.create();
@@ -58,7 +58,7 @@ test('small and large sets behave like a JavaScript Set', () => {
 });
 
 test('calling contains on another set does not move the position', () => {
-  const arena = new Arena();
+  const arena = testArena();
   const set = new SetValue(arena, [1, 2]);
   const build = (count: number): number => {
     let root = set.create();
@@ -87,7 +87,7 @@ test('calling contains on another set does not move the position', () => {
 
 test('a copy and a scan have all members, and a set can be freed in slices', () => {
   for (const size of [30, 1000]) {
-    const arena = new Arena();
+    const arena = testArena();
     const set = new SetValue(arena, [3, 4]);
     let root = set.create();
     for (let i = 0; i < size; i++) {

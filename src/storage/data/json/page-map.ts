@@ -6,7 +6,8 @@
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { viewOf } from '#base/copy.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import { Hash } from '#storage/data/hash/hash.ts';
 
 export const PAGE_NAME_BYTES = 4;
@@ -121,14 +122,14 @@ export class PageMap {
   }
 
   #isSingle(root: number): boolean {
-    return this.#arena.words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << 1] === SINGLE;
+    return this.#arena.words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << WORD_SHIFT] === SINGLE;
   }
 
   #rangeOf(block: number): ByteRange {
     const chunk = block >>> CHUNK_SHIFT;
     const { bytes, views, words } = this.#arena;
-    const start = ((block & UNIT_MASK) << 3) + SINGLE_HEADER_BYTES;
-    const length = words[chunk][((block & UNIT_MASK) << 1) + 1];
+    const start = ((block & UNIT_MASK) << BYTE_SHIFT) + SINGLE_HEADER_BYTES;
+    const length = words[chunk][((block & UNIT_MASK) << WORD_SHIFT) + 1];
     this.#single.set(bytes[chunk], views[chunk], start, start + length);
     return this.#single;
   }
@@ -150,7 +151,7 @@ export class PageMap {
 
   #writeSingle(block: number, page: Uint8Array): void {
     const chunk = block >>> CHUNK_SHIFT;
-    const at = (block & UNIT_MASK) << 1;
+    const at = (block & UNIT_MASK) << WORD_SHIFT;
     this.#arena.words[chunk][at] = SINGLE;
     this.#arena.words[chunk][at + 1] = page.length;
     this.#arena.bytes[chunk].set(page, (at << 2) + SINGLE_HEADER_BYTES);

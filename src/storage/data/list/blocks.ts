@@ -16,7 +16,8 @@
  * Invariants: HEADER <= start <= end <= capacity <= NODE_BYTES; an empty block has start = end.
  */
 import { copyBytes, viewOf } from '#base/copy.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 
 /** Bytes before the first entry. */
 export const HEADER = 16;
@@ -57,7 +58,7 @@ export class ListBlocks {
   make(bytes: number): number {
     const block = this.#arena.alloc(bytes);
     const words = this.#arena.words[block >>> CHUNK_SHIFT];
-    const at = (block & UNIT_MASK) << 1;
+    const at = (block & UNIT_MASK) << WORD_SHIFT;
     const rounded = this.#arena.capacity(block) & ~7;
     const capacity = rounded > NODE_BYTES ? NODE_BYTES : rounded;
     words[at + 2] = HEADER | (HEADER << 16);
@@ -66,11 +67,11 @@ export class ListBlocks {
   }
 
   word(block: number, index: number): number {
-    return this.#arena.words[block >>> CHUNK_SHIFT][((block & UNIT_MASK) << 1) + index];
+    return this.#arena.words[block >>> CHUNK_SHIFT][((block & UNIT_MASK) << WORD_SHIFT) + index];
   }
 
   setWord(block: number, index: number, value: number): void {
-    this.#arena.words[block >>> CHUNK_SHIFT][((block & UNIT_MASK) << 1) + index] = value;
+    this.#arena.words[block >>> CHUNK_SHIFT][((block & UNIT_MASK) << WORD_SHIFT) + index] = value;
   }
 
   count(block: number): number {
@@ -103,7 +104,7 @@ export class ListBlocks {
   /** Bytes of the entry that starts at `offset`. */
   entryBytesAt(block: number, offset: number): number {
     const bytes = this.#arena.bytes[block >>> CHUNK_SHIFT];
-    const at = ((block & UNIT_MASK) << 3) + offset;
+    const at = ((block & UNIT_MASK) << BYTE_SHIFT) + offset;
     const tag = bytes[at];
     if (tag < MIDDLE) return tag + 2;
     if (tag === LONG) return LONG_ENTRY;
@@ -113,7 +114,7 @@ export class ListBlocks {
   /** Bytes of the entry that ends at `offset`. */
   entryBytesBefore(block: number, offset: number): number {
     const bytes = this.#arena.bytes[block >>> CHUNK_SHIFT];
-    const at = ((block & UNIT_MASK) << 3) + offset;
+    const at = ((block & UNIT_MASK) << BYTE_SHIFT) + offset;
     const tag = bytes[at - 1];
     if (tag < MIDDLE) return tag + 2;
     if (tag === LONG) return LONG_ENTRY;
@@ -135,13 +136,13 @@ export class ListBlocks {
 
   /** Returns the address of the long element at `offset`, or 0 if that element is inline. */
   longAt(block: number, offset: number): number {
-    const at = ((block & UNIT_MASK) << 3) + offset;
+    const at = ((block & UNIT_MASK) << BYTE_SHIFT) + offset;
     if (this.#arena.bytes[block >>> CHUNK_SHIFT][at] !== LONG) return 0;
     return this.#arena.views[block >>> CHUNK_SHIFT].getInt32(at + 1, true);
   }
 
   setLongAt(block: number, offset: number, address: number): void {
-    const at = ((block & UNIT_MASK) << 3) + offset;
+    const at = ((block & UNIT_MASK) << BYTE_SHIFT) + offset;
     this.#arena.views[block >>> CHUNK_SHIFT].setInt32(at + 1, address, true);
   }
 
@@ -158,7 +159,7 @@ export class ListBlocks {
     long: number,
   ): void {
     const words = this.#arena.words[block >>> CHUNK_SHIFT];
-    const at = (block & UNIT_MASK) << 1;
+    const at = (block & UNIT_MASK) << WORD_SHIFT;
     const span = words[at + 2];
     const size = entryBytesOf(end - start);
     let offset: number;
@@ -177,7 +178,7 @@ export class ListBlocks {
   /** Removes the first or the last entry; there must be one. */
   pop(block: number, atHead: boolean): void {
     const words = this.#arena.words[block >>> CHUNK_SHIFT];
-    const at = (block & UNIT_MASK) << 1;
+    const at = (block & UNIT_MASK) << WORD_SHIFT;
     const span = words[at + 2];
     const start = span & 0xffff;
     const end = span >>> 16;
@@ -380,9 +381,9 @@ export class ListBlocks {
     const next = arena.alloc(bytes);
     copyBytes(
       arena.views[next >>> CHUNK_SHIFT],
-      (next & UNIT_MASK) << 3,
+      (next & UNIT_MASK) << BYTE_SHIFT,
       arena.views[long >>> CHUNK_SHIFT],
-      (long & UNIT_MASK) << 3,
+      (long & UNIT_MASK) << BYTE_SHIFT,
       bytes,
     );
     return next;
@@ -419,7 +420,7 @@ export class ListBlocks {
     const chunk = block >>> CHUNK_SHIFT;
     const to = this.#arena.bytes[chunk];
     const length = end - start;
-    let at = ((block & UNIT_MASK) << 3) + offset;
+    let at = ((block & UNIT_MASK) << BYTE_SHIFT) + offset;
     if (length < MIDDLE) {
       to[at++] = length;
       to[at + length] = length;
@@ -440,13 +441,13 @@ export class ListBlocks {
     const arena = this.#arena;
     const long = arena.alloc(LONG_HEADER + end - start);
     this.setWord(long, 0, end - start);
-    const to = ((long & UNIT_MASK) << 3) + LONG_HEADER;
+    const to = ((long & UNIT_MASK) << BYTE_SHIFT) + LONG_HEADER;
     copyBytes(arena.views[long >>> CHUNK_SHIFT], to, viewOf(bytes), start, end - start);
     return long;
   }
 
   #writeLong(block: number, offset: number, long: number): void {
-    const at = ((block & UNIT_MASK) << 3) + offset;
+    const at = ((block & UNIT_MASK) << BYTE_SHIFT) + offset;
     const bytes = this.#arena.bytes[block >>> CHUNK_SHIFT];
     bytes[at] = LONG;
     bytes[at + LONG_ENTRY - 1] = LONG;
@@ -465,16 +466,16 @@ export class ListBlocks {
   /** Moves block[from, to) to block[at, …). */
   move(block: number, from: number, to: number, at: number): void {
     if (from === at || from === to) return;
-    const base = (block & UNIT_MASK) << 3;
+    const base = (block & UNIT_MASK) << BYTE_SHIFT;
     this.#arena.bytes[block >>> CHUNK_SHIFT].copyWithin(base + at, base + from, base + to);
   }
 
   #copyEntries(next: number, to: number, block: number, from: number, count: number): void {
     copyBytes(
       this.#arena.views[next >>> CHUNK_SHIFT],
-      ((next & UNIT_MASK) << 3) + to,
+      ((next & UNIT_MASK) << BYTE_SHIFT) + to,
       this.#arena.views[block >>> CHUNK_SHIFT],
-      ((block & UNIT_MASK) << 3) + from,
+      ((block & UNIT_MASK) << BYTE_SHIFT) + from,
       count,
     );
   }

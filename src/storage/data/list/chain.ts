@@ -3,7 +3,8 @@
  * free space for new elements, and adds, removes and merges nodes. See list.ts for the layout and invariants. The
  * `root` property holds the address of the list being changed, and a method that moves the root updates it.
  */
-import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import { type Arena, ArenaFullError } from '#storage/data/arena.ts';
 import { entryBytesOf, HEADER, type ListBlocks, MAX_INLINE, NODE_BYTES } from './blocks.ts';
 
 /** Forms of a list: word 1 of its root. */
@@ -32,7 +33,7 @@ export class ListChain {
   /** Adds to the number of elements. */
   changeSize(change: number): void {
     const words = this.#arena.words[this.root >>> CHUNK_SHIFT];
-    words[(this.root & UNIT_MASK) << 1] += change;
+    words[(this.root & UNIT_MASK) << WORD_SHIFT] += change;
   }
 
   /** Converts the packed list at `root` to a large list whose only node is the same block. */

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { Arena, ArenaFullError } from '#storage/data/arena.ts';
+import { testArena } from '#storage/data/testing/arena.ts';
 import { HEADER, ListBlocks, NODE_BYTES } from './blocks.ts';
 import { List } from './list.ts';
 
@@ -238,7 +239,7 @@ function step(pair: Pair, random: Prng, shape: Shape): void {
 
 /** Applies random changes to a list and an array, and compares them repeatedly. */
 function follow(random: Prng, shape: Shape): void {
-  const arena = new Arena();
+  const arena = testArena();
   const pair = new Pair(arena);
   for (let i = 0; i < shape.steps; i++) {
     step(pair, random, shape);
@@ -274,7 +275,7 @@ test('the halves of a split node are merged with small neighbors', () => {
 
 test('a copy is equal and does not change with its source', () => {
   for (const length of [3, 500, 5000]) {
-    const arena = new Arena();
+    const arena = testArena();
     const pair = new Pair(arena);
     for (let i = 0; i < 40; i++) pair.push(false, `${i}`.padEnd(length, '.'));
     const before = [...pair.model];
@@ -290,7 +291,7 @@ test('a copy is equal and does not change with its source', () => {
 });
 
 test('elements can have any length, in packed and large form', () => {
-  const arena = new Arena();
+  const arena = testArena();
   const pair = new Pair(arena);
   const lengths = [0, 1, 253, 254, 1024, 1025, 65_535, 65_536, 70_000, 5_000_000];
   for (const length of lengths) pair.push(false, 'x'.repeat(length));
@@ -306,7 +307,7 @@ test('elements can have any length, in packed and large form', () => {
 });
 
 test('a list of one small element takes one small block', () => {
-  const arena = new Arena();
+  const arena = testArena();
   const pair = new Pair(arena);
   pair.push(false, 'hello');
   expect(pair.list.isPacked(pair.root)).toBe(true);
@@ -315,7 +316,7 @@ test('a list of one small element takes one small block', () => {
 });
 
 test('a queue of constant length does not grow, and a list that shrinks releases memory', () => {
-  const arena = new Arena();
+  const arena = testArena();
   const pair = new Pair(arena);
   for (let i = 0; i < 200; i++) pair.push(true, 'an element');
   for (let i = 0; i < 20_000; i++) {
@@ -326,7 +327,7 @@ test('a queue of constant length does not grow, and a list that shrinks releases
   while (pair.model.length > 2) pair.pop(false);
   expect(arena.usedBytes).toBeLessThan(256);
 
-  const large = new Pair(new Arena());
+  const large = new Pair(testArena());
   for (let i = 0; i < 1000; i++) large.push(false, 'an element');
   for (let i = 0; i < 100_000; i++) {
     large.list.push(large.root, true, toBytes('an element'), 3, 13);
@@ -337,7 +338,7 @@ test('a queue of constant length does not grow, and a list that shrinks releases
 });
 
 test('nodes are merged after removals in the middle', () => {
-  const arena = new Arena();
+  const arena = testArena();
   const pair = new Pair(arena);
   for (let i = 0; i < 20_000; i++) pair.push(false, `element ${i}`);
   for (let i = 0; i < 18_000; i++) {
@@ -353,7 +354,7 @@ test('nodes are merged after removals in the middle', () => {
 
 test('compaction preserves the content of a list and empties sparse slabs', () => {
   for (const length of [200, 2000]) {
-    const arena = new Arena();
+    const arena = testArena();
     const others: Pair[] = [];
     for (let i = 0; i < 40; i++) others.push(new Pair(arena));
     for (let i = 0; i < 40 * 600; i++) others[i % 40].push(i % 3 === 0, `${i}`.padEnd(length, '-'));
@@ -379,7 +380,7 @@ test('compaction preserves the content of a list and empties sparse slabs', () =
 });
 
 test('a list of 200,000 elements can be indexed, trimmed and freed in slices', () => {
-  const arena = new Arena();
+  const arena = testArena();
   const pair = new Pair(arena);
   const model: string[] = [];
   for (let i = 0; i < 200_000; i++) {

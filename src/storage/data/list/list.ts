@@ -16,7 +16,8 @@
  * If a change throws ArenaFullError, the content is unchanged, but `root` may have moved.
  */
 import { ByteRange } from '#base/byte-range.ts';
-import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/address.ts';
+import { type Arena, ArenaFullError } from '#storage/data/arena.ts';
 import { entryBytesOf, HEADER, ListBlocks, MAX_INLINE } from './blocks.ts';
 import { FIRST_BYTES, LARGE, ListChain, PACKED, ROOT_BYTES } from './chain.ts';
 import { ListRemoval } from './removal.ts';
@@ -394,7 +395,7 @@ export class List {
     const chunk = this.#block >>> CHUNK_SHIFT;
     const bytes = this.#arena.bytes[chunk];
     const { element } = this;
-    const at = ((this.#block & UNIT_MASK) << 3) + this.#at;
+    const at = ((this.#block & UNIT_MASK) << BYTE_SHIFT) + this.#at;
     const tag = bytes[at];
     if (tag < 254) {
       element.bytes = bytes;
@@ -417,7 +418,7 @@ export class List {
     } else {
       const long = view.getInt32(at + 1, true);
       chunk = long >>> CHUNK_SHIFT;
-      const start = ((long & UNIT_MASK) << 3) + 4;
+      const start = ((long & UNIT_MASK) << BYTE_SHIFT) + 4;
       const end = start + this.#blocks.word(long, 0);
       element.set(this.#arena.bytes[chunk], this.#arena.views[chunk], start, end);
     }

@@ -3,7 +3,8 @@
  * remaining elements together, so a block full of matches does not take quadratic time.
  */
 import { equalBytes } from '#base/bytes.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import type { ListBlocks } from './blocks.ts';
 
 const MIDDLE = 254;
@@ -101,12 +102,12 @@ export class ListRemoval {
     end: number,
   ): boolean {
     const own = this.#arena.bytes[block >>> CHUNK_SHIFT];
-    const at = ((block & UNIT_MASK) << 3) + offset;
+    const at = ((block & UNIT_MASK) << BYTE_SHIFT) + offset;
     const tag = own[at];
     if (tag < MIDDLE) return equalBytes(own, at + 1, at + 1 + tag, bytes, start, end);
     if (tag === MIDDLE) return equalBytes(own, at + 3, at + size - 3, bytes, start, end);
     const long = this.#blocks.longAt(block, offset);
-    const from = ((long & UNIT_MASK) << 3) + 4;
+    const from = ((long & UNIT_MASK) << BYTE_SHIFT) + 4;
     const to = from + this.#blocks.word(long, 0);
     return equalBytes(this.#arena.bytes[long >>> CHUNK_SHIFT], from, to, bytes, start, end);
   }

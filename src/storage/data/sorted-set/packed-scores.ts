@@ -7,7 +7,8 @@
  * bit set, because that bit identifies the root of a large sorted set, which is stored as a hash table and a tree.
  */
 import { copyBytes, sameBytes, tailOf, viewOf } from '#base/copy.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 
 /** A sorted set converts to the large form if it exceeds this member count, member length or total size. */
 export const MAX_PACKED = 64;
@@ -41,7 +42,7 @@ export class PackedScores {
   }
 
   size(root: number): number {
-    return this.#arena.words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << 1];
+    return this.#arena.words[root >>> CHUNK_SHIFT][(root & UNIT_MASK) << WORD_SHIFT];
   }
 
   /** Whether another member of `length` bytes fits in the packed form. */
@@ -55,7 +56,7 @@ export class PackedScores {
     const own = this.#arena.bytes[root >>> CHUNK_SHIFT];
     const ownView = this.#arena.views[root >>> CHUNK_SHIFT];
     const view = viewOf(bytes);
-    const base = (root & UNIT_MASK) << 3;
+    const base = (root & UNIT_MASK) << BYTE_SHIFT;
     const length = end - start;
     const tail = tailOf(view, start, length);
     const count = this.size(root);
@@ -80,7 +81,7 @@ export class PackedScores {
   /** Moves to the first entry at or after (score, bytes[start, end)), or to the end. */
   locate(root: number, score: number, bytes: Uint8Array, start: number, end: number): void {
     const view = this.#arena.views[root >>> CHUNK_SHIFT];
-    const base = (root & UNIT_MASK) << 3;
+    const base = (root & UNIT_MASK) << BYTE_SHIFT;
     const count = this.size(root);
     let offset = HEADER;
     let rank = 0;
@@ -98,7 +99,7 @@ export class PackedScores {
   countBelow(root: number, score: number, inclusive: boolean): number {
     const view = this.#arena.views[root >>> CHUNK_SHIFT];
     const count = this.size(root);
-    let at = ((root & UNIT_MASK) << 3) + HEADER;
+    let at = ((root & UNIT_MASK) << BYTE_SHIFT) + HEADER;
     let rank = 0;
     for (; rank < count; rank++) {
       const other = view.getFloat64(at, true);
@@ -151,17 +152,19 @@ export class PackedScores {
   }
 
   score(root: number, offset: number): number {
-    const at = ((root & UNIT_MASK) << 3) + offset;
+    const at = ((root & UNIT_MASK) << BYTE_SHIFT) + offset;
     return this.#arena.views[root >>> CHUNK_SHIFT].getFloat64(at, true);
   }
 
   memberLength(root: number, offset: number): number {
-    return this.#arena.bytes[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << 3) + offset + MEMBER - 1];
+    return this.#arena.bytes[root >>> CHUNK_SHIFT][
+      ((root & UNIT_MASK) << BYTE_SHIFT) + offset + MEMBER - 1
+    ];
   }
 
   /** Where the member of an entry begins, in bytes from the start of the chunk. */
   memberStart(root: number, offset: number): number {
-    return ((root & UNIT_MASK) << 3) + offset + MEMBER;
+    return ((root & UNIT_MASK) << BYTE_SHIFT) + offset + MEMBER;
   }
 
   /** Adds a new member and returns the root. `canHold` must be true. */
@@ -174,7 +177,7 @@ export class PackedScores {
     this.#isIndexed = false;
     this.locate(root, score, bytes, start, end);
     const { offset } = this;
-    const base = (root & UNIT_MASK) << 3;
+    const base = (root & UNIT_MASK) << BYTE_SHIFT;
     const own = this.#arena.bytes[root >>> CHUNK_SHIFT];
     const view = this.#arena.views[root >>> CHUNK_SHIFT];
     const stop = base + HEADER + used;
@@ -189,7 +192,7 @@ export class PackedScores {
 
   /** Removes the entry at `offset`. */
   cut(root: number, offset: number): void {
-    const base = (root & UNIT_MASK) << 3;
+    const base = (root & UNIT_MASK) << BYTE_SHIFT;
     const size = MEMBER + this.memberLength(root, offset);
     const stop = base + HEADER + this.#used(root);
     this.#arena.bytes[root >>> CHUNK_SHIFT].copyWithin(base + offset, base + offset + size, stop);
@@ -218,16 +221,20 @@ export class PackedScores {
   }
 
   #used(root: number): number {
-    return this.#arena.words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << 1) + 1] & USED_MASK;
+    return (
+      this.#arena.words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << WORD_SHIFT) + 1] & USED_MASK
+    );
   }
 
   #capacity(root: number): number {
-    return (this.#arena.words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << 1) + 1] >>> 16) << 3;
+    return (
+      (this.#arena.words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << WORD_SHIFT) + 1] >>> 16) << 3
+    );
   }
 
   #change(root: number, count: number, used: number): void {
     const words = this.#arena.words[root >>> CHUNK_SHIFT];
-    const at = (root & UNIT_MASK) << 1;
+    const at = (root & UNIT_MASK) << WORD_SHIFT;
     words[at] += count;
     words[at + 1] += used;
   }
@@ -235,7 +242,7 @@ export class PackedScores {
   #make(bytes: number): number {
     const root = this.#arena.alloc(bytes);
     const words = this.#arena.words[root >>> CHUNK_SHIFT];
-    const at = (root & UNIT_MASK) << 1;
+    const at = (root & UNIT_MASK) << WORD_SHIFT;
     words[at] = 0;
     words[at + 1] = (this.#arena.capacity(root) >>> 3) << 16;
     return root;
@@ -251,8 +258,8 @@ export class PackedScores {
   /** Copies the entries and counts to a new block, which keeps its own capacity. */
   #copyInto(next: number, root: number, bytes: number): void {
     const { views } = this.#arena;
-    const from = ((root & UNIT_MASK) << 3) + HEADER;
-    const to = ((next & UNIT_MASK) << 3) + HEADER;
+    const from = ((root & UNIT_MASK) << BYTE_SHIFT) + HEADER;
+    const to = ((next & UNIT_MASK) << BYTE_SHIFT) + HEADER;
     copyBytes(views[next >>> CHUNK_SHIFT], to, views[root >>> CHUNK_SHIFT], from, bytes - HEADER);
     this.#change(next, this.size(root), bytes - HEADER);
   }
@@ -260,7 +267,7 @@ export class PackedScores {
   /** Compares the member at `offset` with bytes[start, end). Returns a negative number, 0 or a positive number. */
   #compare(root: number, offset: number, bytes: Uint8Array, start: number, end: number): number {
     const own = this.#arena.bytes[root >>> CHUNK_SHIFT];
-    const from = ((root & UNIT_MASK) << 3) + offset + MEMBER;
+    const from = ((root & UNIT_MASK) << BYTE_SHIFT) + offset + MEMBER;
     const length = own[from - 1];
     const other = end - start;
     const both = length < other ? length : other;

@@ -9,7 +9,8 @@
  * A separator is the first entry in its child's subtree. The separator of child 0 is not stored here: it is the node's
  * own separator, in an ancestor.
  */
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, FLOAT_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 
 export const NODE_BYTES = 1024;
 export const MAX_IN_LEAF = 84;
@@ -78,7 +79,9 @@ export class ScoreNodes {
 
   /** Returns the score at index `at` of a leaf, or of the separator at that index of an inner node. */
   score(node: number, at: number): number {
-    return this.#arena.floats[node >>> CHUNK_SHIFT][(node & UNIT_MASK) + SCORES + at];
+    return this.#arena.floats[node >>> CHUNK_SHIFT][
+      ((node & UNIT_MASK) << FLOAT_SHIFT) + SCORES + at
+    ];
   }
 
   /** Returns the entry at index `at` of a leaf, or of the separator at that index of an inner node. */
@@ -108,7 +111,8 @@ export class ScoreNodes {
   }
 
   setScore(node: number, at: number, score: number): void {
-    this.#arena.floats[node >>> CHUNK_SHIFT][(node & UNIT_MASK) + SCORES + at] = score;
+    this.#arena.floats[node >>> CHUNK_SHIFT][((node & UNIT_MASK) << FLOAT_SHIFT) + SCORES + at] =
+      score;
   }
 
   setLeafEntry(leaf: number, at: number, entry: number): void {
@@ -129,7 +133,7 @@ export class ScoreNodes {
   /** Returns the number of entries in the subtrees of the first `count` children. */
   totalBefore(node: number, count: number): number {
     const words = this.#arena.words[node >>> CHUNK_SHIFT];
-    const from = ((node & UNIT_MASK) << 1) + COUNTS;
+    const from = ((node & UNIT_MASK) << WORD_SHIFT) + COUNTS;
     const to = from + count;
     let sum = 0;
     for (let at = from; at < to; at++) sum += words[at];
@@ -138,7 +142,8 @@ export class ScoreNodes {
 
   /** Adds `change` to the entry count of a child's subtree. */
   addBelow(node: number, at: number, change: number): void {
-    this.#arena.words[node >>> CHUNK_SHIFT][((node & UNIT_MASK) << 1) + COUNTS + at] += change;
+    this.#arena.words[node >>> CHUNK_SHIFT][((node & UNIT_MASK) << WORD_SHIFT) + COUNTS + at] +=
+      change;
   }
 
   /** Inserts an entry at index `at` of a leaf that is not full. */
@@ -146,7 +151,7 @@ export class ScoreNodes {
     const chunk = leaf >>> CHUNK_SHIFT;
     const words = this.#arena.words[chunk];
     const floats = this.#arena.floats[chunk];
-    const base = leaf & UNIT_MASK;
+    const base = (leaf & UNIT_MASK) << FLOAT_SHIFT;
     const scores = base + SCORES;
     const entries = (base << 1) + LEAF_ENTRIES;
     const count = words[base << 1];
@@ -163,7 +168,7 @@ export class ScoreNodes {
     const chunk = leaf >>> CHUNK_SHIFT;
     const words = this.#arena.words[chunk];
     const floats = this.#arena.floats[chunk];
-    const base = leaf & UNIT_MASK;
+    const base = (leaf & UNIT_MASK) << FLOAT_SHIFT;
     const scores = base + SCORES;
     const entries = (base << 1) + LEAF_ENTRIES;
     const count = words[base << 1] - 1;
@@ -217,8 +222,8 @@ export class ScoreNodes {
     const inner = this.isInner(from);
     const source = this.#arena.floats[from >>> CHUNK_SHIFT];
     const target = this.#arena.floats[to >>> CHUNK_SHIFT];
-    const sourceBase = (from & UNIT_MASK) + SCORES + fromAt;
-    const targetBase = (to & UNIT_MASK) + SCORES + toAt;
+    const sourceBase = ((from & UNIT_MASK) << FLOAT_SHIFT) + SCORES + fromAt;
+    const targetBase = ((to & UNIT_MASK) << FLOAT_SHIFT) + SCORES + toAt;
     if (from === to && toAt > fromAt) {
       for (let i = count - 1; i >= 0; i--) target[targetBase + i] = source[sourceBase + i];
     } else {
@@ -281,8 +286,8 @@ export class ScoreNodes {
   #moveWords(from: number, fromAt: number, to: number, toAt: number, count: number): void {
     const source = this.#arena.words[from >>> CHUNK_SHIFT];
     const target = this.#arena.words[to >>> CHUNK_SHIFT];
-    const sourceBase = ((from & UNIT_MASK) << 1) + fromAt;
-    const targetBase = ((to & UNIT_MASK) << 1) + toAt;
+    const sourceBase = ((from & UNIT_MASK) << WORD_SHIFT) + fromAt;
+    const targetBase = ((to & UNIT_MASK) << WORD_SHIFT) + toAt;
     if (from === to && toAt > fromAt) {
       for (let i = count - 1; i >= 0; i--) target[targetBase + i] = source[sourceBase + i];
     } else {
@@ -291,10 +296,10 @@ export class ScoreNodes {
   }
 
   #word(node: number, index: number): number {
-    return this.#arena.words[node >>> CHUNK_SHIFT][((node & UNIT_MASK) << 1) + index];
+    return this.#arena.words[node >>> CHUNK_SHIFT][((node & UNIT_MASK) << WORD_SHIFT) + index];
   }
 
   #setWord(node: number, index: number, value: number): void {
-    this.#arena.words[node >>> CHUNK_SHIFT][((node & UNIT_MASK) << 1) + index] = value;
+    this.#arena.words[node >>> CHUNK_SHIFT][((node & UNIT_MASK) << WORD_SHIFT) + index] = value;
   }
 }

@@ -3,7 +3,8 @@
  * index in each. An insertion splits full nodes on the way up. A removal merges an underfull node with a sibling or
  * borrows from it. See score-tree.ts for the layout and invariants.
  */
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import { MAX_IN_INNER, MAX_IN_LEAF, type ScoreNodes } from './score-nodes.ts';
 
 export const MIN_IN_LEAF = 28;
@@ -34,17 +35,17 @@ export class ScoreTreePath {
 
   /** The node at the top of the tree. */
   top(root: number): number {
-    return this.#arena.words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << 1) + TOP];
+    return this.#arena.words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << WORD_SHIFT) + TOP];
   }
 
   /** Returns the number of inner levels above the leaves. */
   height(root: number): number {
-    return this.#arena.words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << 1) + HEIGHT];
+    return this.#arena.words[root >>> CHUNK_SHIFT][((root & UNIT_MASK) << WORD_SHIFT) + HEIGHT];
   }
 
   setTop(root: number, node: number, height: number): void {
     const words = this.#arena.words[root >>> CHUNK_SHIFT];
-    const at = (root & UNIT_MASK) << 1;
+    const at = (root & UNIT_MASK) << WORD_SHIFT;
     words[at + TOP] = node;
     words[at + HEIGHT] = height;
   }

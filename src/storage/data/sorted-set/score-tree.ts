@@ -10,7 +10,14 @@
  * at least MIN_IN_LEAF or MIN_IN_INNER items. Edge nodes may have fewer, because a split at an edge keeps the old
  * node full.
  */
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import {
+  BYTE_SHIFT,
+  CHUNK_SHIFT,
+  FLOAT_SHIFT,
+  UNIT_MASK,
+  WORD_SHIFT,
+} from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import {
   CHILDREN,
   COUNTS,
@@ -22,8 +29,6 @@ import {
 } from './score-nodes.ts';
 import { ScoreTreePath } from './score-tree-path.ts';
 
-/** Where an entry's member begins. */
-const MEMBER = 16;
 const SHORT_ENTRY_WORDS = 9;
 /** Memory estimates sample this many leaves and assume this many children per inner node. */
 const MAX_SAMPLED = 128;
@@ -35,14 +40,17 @@ export class ScoreTree {
   index = 0;
 
   readonly #arena: Arena;
+  readonly #memberOffset: number;
   readonly #nodes: ScoreNodes;
   /** The path from the top to a leaf, with the index in each node. */
   readonly #treePath: ScoreTreePath;
   readonly #path: Int32Array;
   readonly #indexes: Int32Array;
 
-  constructor(arena: Arena) {
+  /** @param memberOffset the position of the member in an entry, in bytes */
+  constructor(arena: Arena, memberOffset = 16) {
     this.#arena = arena;
+    this.#memberOffset = memberOffset;
     this.#nodes = new ScoreNodes(arena);
     this.#treePath = new ScoreTreePath(arena, this.#nodes);
     this.#path = this.#treePath.nodes;
@@ -136,7 +144,7 @@ export class ScoreTree {
     for (let level = 0; level <= height; level++) {
       const words = this.#arena.words[node >>> CHUNK_SHIFT];
       const floats = this.#arena.floats[node >>> CHUNK_SHIFT];
-      const base = node & UNIT_MASK;
+      const base = (node & UNIT_MASK) << FLOAT_SHIFT;
       let low = level < height ? 1 : 0;
       let high = words[base << 1] & 0xffff;
       while (low < high) {
@@ -167,7 +175,7 @@ export class ScoreTree {
     let node = this.#treePath.top(root);
     for (let level = 0; level <= height; level++) {
       const words = this.#arena.words[node >>> CHUNK_SHIFT];
-      const base = (node & UNIT_MASK) << 1;
+      const base = (node & UNIT_MASK) << WORD_SHIFT;
       const entries = base + (level < height ? SEPARATOR_ENTRIES : LEAF_ENTRIES);
       let low = level < height ? 1 : 0;
       let high = words[base] & 0xffff;
@@ -211,7 +219,7 @@ export class ScoreTree {
     let left = rank;
     for (let level = 0; level < height; level++) {
       const words = this.#arena.words[node >>> CHUNK_SHIFT];
-      const base = (node & UNIT_MASK) << 1;
+      const base = (node & UNIT_MASK) << WORD_SHIFT;
       let at = 0;
       for (let below = words[base + COUNTS]; left >= below; below = words[base + COUNTS + at]) {
         left -= below;
@@ -241,11 +249,13 @@ export class ScoreTree {
       const taken = Math.min(left, size - passed);
       const ofLeaf = words[leaf >>> CHUNK_SHIFT];
       const from =
-        ((leaf & UNIT_MASK) << 1) + LEAF_ENTRIES + (reverse ? size - passed - taken : passed);
+        ((leaf & UNIT_MASK) << WORD_SHIFT) +
+        LEAF_ENTRIES +
+        (reverse ? size - passed - taken : passed);
       for (let at = from; at < from + taken; at++) {
         const entry = ofLeaf[at];
         const chunk = words[entry >>> CHUNK_SHIFT];
-        const first = (entry & UNIT_MASK) << 1;
+        const first = (entry & UNIT_MASK) << WORD_SHIFT;
         // Even a short member may end in the next cache line.
         seen ^= chunk[first] ^ chunk[Math.min(first + SHORT_ENTRY_WORDS, chunk.length - 1)];
       }
@@ -382,7 +392,7 @@ export class ScoreTree {
     for (let level = 0; level < height; level++) {
       const words = this.#arena.words[node >>> CHUNK_SHIFT];
       const floats = this.#arena.floats[node >>> CHUNK_SHIFT];
-      const base = node & UNIT_MASK;
+      const base = (node & UNIT_MASK) << FLOAT_SHIFT;
       const entries = (base << 1) + SEPARATOR_ENTRIES;
       let low = 1;
       let high = words[base << 1] & 0xffff;
@@ -404,7 +414,7 @@ export class ScoreTree {
     }
     const words = this.#arena.words[node >>> CHUNK_SHIFT];
     const floats = this.#arena.floats[node >>> CHUNK_SHIFT];
-    const base = node & UNIT_MASK;
+    const base = (node & UNIT_MASK) << FLOAT_SHIFT;
     const entries = (base << 1) + LEAF_ENTRIES;
     let low = 0;
     let high = words[base << 1];
@@ -441,8 +451,9 @@ export class ScoreTree {
   /** Compares the entry's member with bytes[start, end). Returns a negative number, 0 or a positive number. */
   #compareMember(entry: number, bytes: Uint8Array, start: number, end: number): number {
     const own = this.#arena.bytes[entry >>> CHUNK_SHIFT];
-    const from = ((entry & UNIT_MASK) << 3) + MEMBER;
-    const length = this.#arena.words[entry >>> CHUNK_SHIFT][((entry & UNIT_MASK) << 1) + 2];
+    const from = ((entry & UNIT_MASK) << BYTE_SHIFT) + this.#memberOffset;
+    const length =
+      this.#arena.words[entry >>> CHUNK_SHIFT][((entry & UNIT_MASK) << WORD_SHIFT) + 2];
     const other = end - start;
     const both = length < other ? length : other;
     for (let i = 0; i < both; i++) {

@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
 import { Arena, ArenaFullError } from '#storage/data/arena.ts';
+import { testArena } from '#storage/data/testing/arena.ts';
 import { ScoreNodes } from './score-nodes.ts';
 import { MIN_IN_INNER, MIN_IN_LEAF } from './score-tree-path.ts';
 import { SortedSet } from './sorted-set.ts';
@@ -151,8 +153,8 @@ interface Part {
 
 /** Fails if counts, separators, links, order or node fill violate the invariants in score-tree.ts. */
 function checkTree(arena: Arena, root: number): void {
-  const words = arena.words[root >>> 21];
-  const at = (root & 0x1fffff) << 1;
+  const words = arena.words[root >>> CHUNK_SHIFT];
+  const at = (root & UNIT_MASK) << WORD_SHIFT;
   const nodes = new ScoreNodes(arena);
   const leaves: number[] = [];
   const whole = checkNode(nodes, words[at + 4], words[at + 5], true, true, leaves);
@@ -239,7 +241,7 @@ test.each(CASES)(
     const draw = SCORES[scoresName];
     const seed = Math.floor(Math.random() * 2 ** 31);
     const random = new Prng(seed);
-    const arena = new Arena();
+    const arena = testArena();
     const twin = new Twin(arena);
     const names = Array.from({ length: shape.members }, (_, i) =>
       `${random.below(1000)}-${i}`.padEnd(shape.length(random), 'xyz'),
@@ -275,7 +277,7 @@ test.each(CASES)(
 
 test('countBelowMember counts by bytes when scores are equal', () => {
   for (const count of [50, 20_000]) {
-    const twin = new Twin(new Arena());
+    const twin = new Twin(testArena());
     const random = new Prng(3);
     for (let i = 0; i < count; i++) twin.add(`${random.below(1_000_000)}`, 0);
     const members = twin.sorted().map((pair) => pair.member);
@@ -293,7 +295,7 @@ test('countBelowMember counts by bytes when scores are equal', () => {
 });
 
 test('a score of -0 is stored as 0', () => {
-  const twin = new Twin(new Arena());
+  const twin = new Twin(testArena());
   twin.add('a', -0);
   twin.add('a', 0);
   twin.set.open(twin.root);
@@ -302,7 +304,7 @@ test('a score of -0 is stored as 0', () => {
 });
 
 test('members may be of any length', () => {
-  const arena = new Arena();
+  const arena = testArena();
   const twin = new Twin(arena);
   const lengths = [0, 1, 254, 255, 256, 65_535, 65_536, 70_000, 4_194_304, 5_000_000];
   for (const length of lengths) twin.add('m'.repeat(length), -length);
@@ -316,15 +318,15 @@ test('members may be of any length', () => {
 
 test('adding members at either end produces full leaves', () => {
   for (const sign of [1, -1]) {
-    const arena = new Arena();
+    const arena = testArena();
     const twin = new Twin(arena);
     for (let i = 0; i < 100_000; i++) twin.add(`m${i}`, sign * i);
     twin.check();
     expect(twin.set.memoryBytes(twin.root) / arena.usedBytes).toBeCloseTo(1, 1);
-    const words = arena.words[twin.root >>> 21];
+    const words = arena.words[twin.root >>> CHUNK_SHIFT];
     const leaves: number[] = [];
     const nodes = new ScoreNodes(arena);
-    const at = (twin.root & 0x1fffff) << 1;
+    const at = (twin.root & UNIT_MASK) << WORD_SHIFT;
     checkNode(nodes, words[at + 4], words[at + 5], true, true, leaves);
     expect(leaves.length).toBeLessThan(100_000 / 83);
     // The tree stays valid after removals at both ends.
@@ -339,7 +341,7 @@ test('adding members at either end produces full leaves', () => {
 
 test('random and scan return every member', () => {
   for (const count of [20, 1500]) {
-    const twin = new Twin(new Arena());
+    const twin = new Twin(testArena());
     const random = new Prng(9);
     for (let i = 0; i < count; i++) twin.add(`m${i}`, i % 7);
     twin.set.open(twin.root);
@@ -360,7 +362,7 @@ test('random and scan return every member', () => {
 });
 
 test('a small sorted set takes one small block', () => {
-  const arena = new Arena();
+  const arena = testArena();
   const twin = new Twin(arena);
   twin.add('member', 1);
   expect(arena.usedBytes).toBeLessThanOrEqual(32);
@@ -374,7 +376,7 @@ test('a small sorted set takes one small block', () => {
 });
 
 test('compaction preserves the content of a sorted set and empties sparse slabs', () => {
-  const arena = new Arena();
+  const arena = testArena();
   const twins = Array.from({ length: 8 }, () => new Twin(arena));
   for (let i = 0; i < 160_000; i++) twins[i % 8].add(`member ${i}`, (i * 7919) % 100_003);
   const twin = twins[3];

@@ -13,7 +13,14 @@
  */
 import { ByteRange } from '#base/byte-range.ts';
 import type { Prng } from '#base/prng.ts';
-import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import {
+  BYTE_SHIFT,
+  CHUNK_SHIFT,
+  FLOAT_SHIFT,
+  UNIT_MASK,
+  WORD_SHIFT,
+} from '#storage/data/address.ts';
+import { type Arena, ArenaFullError } from '#storage/data/arena.ts';
 import { Table, TABLE } from '#storage/data/table.ts';
 import { PackedScores } from './packed-scores.ts';
 import { ScoreTree } from './score-tree.ts';
@@ -89,7 +96,7 @@ export class SortedSet {
 
   isPacked(root: number): boolean {
     const words = this.#arena.words[root >>> CHUNK_SHIFT];
-    return (words[((root & UNIT_MASK) << 1) + 1] & TABLE) === 0;
+    return (words[((root & UNIT_MASK) << WORD_SHIFT) + 1] & TABLE) === 0;
   }
 
   /** Moves to the member bytes[start, end) of the open sorted set. Returns false if it does not exist. */
@@ -373,7 +380,7 @@ export class SortedSet {
     const from = this.#arena.words[old >>> CHUNK_SHIFT];
     const to = this.#arena.words[next >>> CHUNK_SHIFT];
     for (let i = 0; i < LARGE_ROOT_BYTES >> 2; i++) {
-      to[((next & UNIT_MASK) << 1) + i] = from[((old & UNIT_MASK) << 1) + i];
+      to[((next & UNIT_MASK) << WORD_SHIFT) + i] = from[((old & UNIT_MASK) << WORD_SHIFT) + i];
     }
     this.#arena.free(old);
     this.root = next;
@@ -500,14 +507,14 @@ export class SortedSet {
   }
 
   #memberStart(entry: number): number {
-    return ((entry & UNIT_MASK) << 3) + this.#table.keyOffset;
+    return ((entry & UNIT_MASK) << BYTE_SHIFT) + this.#table.keyOffset;
   }
 
   #scoreOf(entry: number): number {
-    return this.#arena.floats[entry >>> CHUNK_SHIFT][entry & UNIT_MASK];
+    return this.#arena.floats[entry >>> CHUNK_SHIFT][(entry & UNIT_MASK) << FLOAT_SHIFT];
   }
 
   #setScore(entry: number, score: number): void {
-    this.#arena.floats[entry >>> CHUNK_SHIFT][entry & UNIT_MASK] = score;
+    this.#arena.floats[entry >>> CHUNK_SHIFT][(entry & UNIT_MASK) << FLOAT_SHIFT] = score;
   }
 }

@@ -14,7 +14,8 @@
 import { ByteRange } from '#base/byte-range.ts';
 import { compareBytes } from '#base/bytes.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import { WordList } from '#storage/data/word-list.ts';
 import { StreamId } from './id.ts';
 import type { IdChain } from './id-chain.ts';
@@ -526,7 +527,7 @@ export class ConsumerGroups {
 
   #readName(range: ByteRange, block: number, nameLength: number, nameAt: number): void {
     const chunk = block >>> CHUNK_SHIFT;
-    const start = ((block & UNIT_MASK) << 3) + nameAt;
+    const start = ((block & UNIT_MASK) << BYTE_SHIFT) + nameAt;
     const end = start + this.#word(block, nameLength);
     range.set(this.#arena.bytes[chunk], this.#arena.views[chunk], start, end);
   }
@@ -557,6 +558,6 @@ export class ConsumerGroups {
 
   /** Returns the byte offset of a block's word in the chunk. */
   #at(block: number, word: number): number {
-    return ((block & UNIT_MASK) << 3) + word * 4;
+    return ((block & UNIT_MASK) << BYTE_SHIFT) + word * 4;
   }
 }

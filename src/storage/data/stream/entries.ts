@@ -21,7 +21,8 @@
 import { ByteRange } from '#base/byte-range.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
 import { lebBytes, LebReader, writeLeb } from '#base/leb.ts';
-import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/address.ts';
+import { type Arena, ArenaFullError } from '#storage/data/arena.ts';
 import { EntryContent } from './entry-content.ts';
 import { halfAt, StreamId } from './id.ts';
 import { COUNT, END, type IdChain, KEY_AT, NODE_HEADER, OWN, START } from './id-chain.ts';
@@ -378,7 +379,7 @@ export class StreamEntries {
       if (this.#compareHere(id) <= 0) start = passed;
     }
     const view = this.#arena.views[node >>> CHUNK_SHIFT];
-    const marks = ((node & UNIT_MASK) << 3) + MARKS * 4;
+    const marks = ((node & UNIT_MASK) << BYTE_SHIFT) + MARKS * 4;
     for (let i = 0; i < MAX_MARKS; i++) {
       const at = view.getUint16(marks + i * 2, true);
       // The mark is unset, in the gap, or not past `start`.
@@ -395,7 +396,7 @@ export class StreamEntries {
     if (before % MARK_INTERVAL !== 0 || at > MAX_MARK_OFFSET) return;
     const index = before / MARK_INTERVAL - 1;
     if (index < 0 || index >= MAX_MARKS) return;
-    const marks = ((node & UNIT_MASK) << 3) + MARKS * 4;
+    const marks = ((node & UNIT_MASK) << BYTE_SHIFT) + MARKS * 4;
     this.#arena.views[node >>> CHUNK_SHIFT].setUint16(marks + index * 2, at, true);
   }
 
@@ -410,7 +411,7 @@ export class StreamEntries {
   #readHead(node: number, at: number): number {
     const reader = this.#reader;
     const chunk = node >>> CHUNK_SHIFT;
-    const base = (node & UNIT_MASK) << 3;
+    const base = (node & UNIT_MASK) << BYTE_SHIFT;
     const bytes = this.#arena.bytes[chunk];
     reader.bytes = bytes;
     reader.at = base + at;
@@ -495,7 +496,7 @@ export class StreamEntries {
     const names = this.#arena.views[node >>> CHUNK_SHIFT];
     const isSame = content.hasNames(names, this.#namesAt(node));
     const contentBytes = isSame ? content.valueBytes : end - start;
-    const key = ((node & UNIT_MASK) << 3) + KEY_AT;
+    const key = ((node & UNIT_MASK) << BYTE_SHIFT) + KEY_AT;
     const view = this.#arena.views[node >>> CHUNK_SHIFT];
     const isWide = id.ms >= UNSAFE || id.sequence >= UNSAFE;
     const msAbove = id.ms - halfAt(view, key);
@@ -526,7 +527,7 @@ export class StreamEntries {
     }
     const to = this.#arena.bytes[node >>> CHUNK_SHIFT];
     const toView = this.#arena.views[node >>> CHUNK_SHIFT];
-    let writeAt = writeLeb(to, ((node & UNIT_MASK) << 3) + at, rest);
+    let writeAt = writeLeb(to, ((node & UNIT_MASK) << BYTE_SHIFT) + at, rest);
     to[writeAt++] = (isSame ? SAME : 0) | (isWide ? WIDE : 0);
     if (isWide) {
       id.writeTo(toView, writeAt);
@@ -570,12 +571,12 @@ export class StreamEntries {
 
   /** Returns the chunk offset of the node's field names. */
   #namesAt(node: number): number {
-    return ((node & UNIT_MASK) << 3) + NODE_HEADER;
+    return ((node & UNIT_MASK) << BYTE_SHIFT) + NODE_HEADER;
   }
 
   /** Moves node[from, to) to node[at, …). */
   #move(node: number, from: number, to: number, at: number): void {
-    const base = (node & UNIT_MASK) << 3;
+    const base = (node & UNIT_MASK) << BYTE_SHIFT;
     this.#arena.bytes[node >>> CHUNK_SHIFT].copyWithin(base + at, base + from, base + to);
   }
 }

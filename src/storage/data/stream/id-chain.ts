@@ -15,7 +15,8 @@
  * that throws ArenaFullError has changed nothing.
  */
 import { copyBytes } from '#base/copy.ts';
-import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import { type Arena, ArenaFullError } from '#storage/data/arena.ts';
 import { ScoreTree } from '#storage/data/sorted-set/score-tree.ts';
 import { halfAt, type StreamId } from './id.ts';
 
@@ -62,11 +63,11 @@ export class IdChain {
   }
 
   word(block: number, index: number): number {
-    return this.#arena.words[block >>> CHUNK_SHIFT][((block & UNIT_MASK) << 1) + index];
+    return this.#arena.words[block >>> CHUNK_SHIFT][((block & UNIT_MASK) << WORD_SHIFT) + index];
   }
 
   setWord(block: number, index: number, value: number): void {
-    this.#arena.words[block >>> CHUNK_SHIFT][((block & UNIT_MASK) << 1) + index] = value;
+    this.#arena.words[block >>> CHUNK_SHIFT][((block & UNIT_MASK) << WORD_SHIFT) + index] = value;
   }
 
   /** Returns the first node. All methods that return a node return 0 if there is none. */
@@ -117,7 +118,7 @@ export class IdChain {
   make(anchor: number, left: number, key: StreamId, bytes: number): number {
     const arena = this.#arena;
     const node = arena.alloc(bytes);
-    key.writeTo(arena.views[node >>> CHUNK_SHIFT], ((node & UNIT_MASK) << 3) + KEY_AT);
+    key.writeTo(arena.views[node >>> CHUNK_SHIFT], ((node & UNIT_MASK) << BYTE_SHIFT) + KEY_AT);
     this.setWord(node, KEY_LENGTH, KEY_BYTES);
     this.setWord(node, COUNT, 0);
     if (this.word(anchor, TOP) !== 0) {
@@ -143,7 +144,7 @@ export class IdChain {
   lowerKey(anchor: number, node: number, key: StreamId): void {
     const hasTree = this.word(anchor, TOP) !== 0;
     const view = this.#arena.views[node >>> CHUNK_SHIFT];
-    const at = ((node & UNIT_MASK) << 3) + KEY_AT;
+    const at = ((node & UNIT_MASK) << BYTE_SHIFT) + KEY_AT;
     if (hasTree) this.#tree.remove(anchor, halfAt(view, at), this.#bytes(node), at, at + KEY_BYTES);
     key.writeTo(view, at);
     // The removal above left space for this insertion.
@@ -153,7 +154,7 @@ export class IdChain {
   /** Frees a node. */
   remove(anchor: number, node: number): void {
     if (this.word(anchor, TOP) !== 0) {
-      const at = ((node & UNIT_MASK) << 3) + KEY_AT;
+      const at = ((node & UNIT_MASK) << BYTE_SHIFT) + KEY_AT;
       const ms = halfAt(this.#arena.views[node >>> CHUNK_SHIFT], at);
       this.#tree.remove(anchor, ms, this.#bytes(node), at, at + KEY_BYTES);
     }
@@ -172,7 +173,7 @@ export class IdChain {
     const arena = this.#arena;
     const next = arena.alloc(bytes);
     this.#copyTo(node, next);
-    const at = ((next & UNIT_MASK) << 3) + KEY_AT;
+    const at = ((next & UNIT_MASK) << BYTE_SHIFT) + KEY_AT;
     if (this.word(anchor, TOP) !== 0) {
       const ms = halfAt(arena.views[next >>> CHUNK_SHIFT], at);
       this.#tree.replaceEntry(anchor, ms, this.#bytes(next), at, at + KEY_BYTES, next);
@@ -271,7 +272,7 @@ export class IdChain {
     try {
       tree.initialize(anchor);
       for (let node = this.first(anchor); node !== 0; node = this.next(node)) {
-        const at = ((node & UNIT_MASK) << 3) + KEY_AT;
+        const at = ((node & UNIT_MASK) << BYTE_SHIFT) + KEY_AT;
         tree.append(anchor, halfAt(this.#arena.views[node >>> CHUNK_SHIFT], at), node);
       }
     } catch (error) {
@@ -295,11 +296,11 @@ export class IdChain {
 
   #copyTo(node: number, to: number): void {
     const { views } = this.#arena;
-    const from = (node & UNIT_MASK) << 3;
+    const from = (node & UNIT_MASK) << BYTE_SHIFT;
     const count = this.word(node, END);
     copyBytes(
       views[to >>> CHUNK_SHIFT],
-      (to & UNIT_MASK) << 3,
+      (to & UNIT_MASK) << BYTE_SHIFT,
       views[node >>> CHUNK_SHIFT],
       from,
       count,
@@ -307,7 +308,7 @@ export class IdChain {
   }
 
   #compareKey(id: StreamId, node: number): number {
-    const at = ((node & UNIT_MASK) << 3) + KEY_AT;
+    const at = ((node & UNIT_MASK) << BYTE_SHIFT) + KEY_AT;
     return id.compareTo(this.#arena.views[node >>> CHUNK_SHIFT], at);
   }
 

@@ -7,7 +7,8 @@
  * Most entries are added at the end and removed at the front, so a node has free space at both ends. One consumer's
  * entries are found by scanning the group's entries between that consumer's lowest and highest id (consumer-groups.ts).
  */
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import { HIGHEST, StreamId } from './id.ts';
 import { COUNT, END, type IdChain, NODE_HEADER, START } from './id-chain.ts';
 
@@ -43,7 +44,7 @@ export class PendingEntries {
   }
 
   get deliveredAtMs(): number {
-    const at = ((this.#node & UNIT_MASK) << 3) + this.#at + TIME;
+    const at = ((this.#node & UNIT_MASK) << BYTE_SHIFT) + this.#at + TIME;
     return this.#arena.views[this.#node >>> CHUNK_SHIFT].getFloat64(at, true);
   }
 
@@ -114,7 +115,7 @@ export class PendingEntries {
     at = this.#gap(node, chain.word(node, START) + index * ENTRY_BYTES);
     chain.setWord(node, COUNT, chain.word(node, COUNT) + 1);
     const view = this.#arena.views[node >>> CHUNK_SHIFT];
-    id.writeTo(view, ((node & UNIT_MASK) << 3) + at);
+    id.writeTo(view, ((node & UNIT_MASK) << BYTE_SHIFT) + at);
     this.#node = node;
     this.#at = at;
     this.set(deliveredAtMs, deliveryCount, consumer);
@@ -123,7 +124,7 @@ export class PendingEntries {
   /** Updates the current entry. */
   set(deliveredAtMs: number, deliveryCount: number, consumer: number): void {
     const view = this.#arena.views[this.#node >>> CHUNK_SHIFT];
-    const at = ((this.#node & UNIT_MASK) << 3) + this.#at;
+    const at = ((this.#node & UNIT_MASK) << BYTE_SHIFT) + this.#at;
     view.setFloat64(at + TIME, deliveredAtMs, true);
     view.setUint32(at + DELIVERIES, deliveryCount, true);
     view.setUint32(at + CONSUMER, consumer, true);
@@ -169,7 +170,10 @@ export class PendingEntries {
     const half = MAX_ENTRIES >> 1;
     const from = chain.word(node, START) + half * ENTRY_BYTES;
     const end = chain.word(node, END);
-    this.id.readFrom(this.#arena.views[node >>> CHUNK_SHIFT], ((node & UNIT_MASK) << 3) + from);
+    this.id.readFrom(
+      this.#arena.views[node >>> CHUNK_SHIFT],
+      ((node & UNIT_MASK) << BYTE_SHIFT) + from,
+    );
     const right = this.#make(node, this.id, MAX_ENTRIES);
     this.#append(node, from, end, right);
     chain.setWord(node, END, from);
@@ -208,11 +212,11 @@ export class PendingEntries {
   #append(source: number, from: number, to: number, target: number): void {
     const chain = this.#chain;
     const end = chain.word(target, END);
-    const sourceBase = (source & UNIT_MASK) << 3;
+    const sourceBase = (source & UNIT_MASK) << BYTE_SHIFT;
     const words = this.#arena.words[source >>> CHUNK_SHIFT];
     const targetWords = this.#arena.words[target >>> CHUNK_SHIFT];
     const sourceAt = (sourceBase + from) >> 2;
-    const targetAt = (((target & UNIT_MASK) << 3) + end) >> 2;
+    const targetAt = (((target & UNIT_MASK) << BYTE_SHIFT) + end) >> 2;
     const count = (to - from) >> 2;
     for (let i = 0; i < count; i++) targetWords[targetAt + i] = words[sourceAt + i];
     chain.setWord(target, END, end + to - from);
@@ -267,7 +271,7 @@ export class PendingEntries {
   #lowerBound(node: number, id: StreamId): number {
     const view = this.#arena.views[node >>> CHUNK_SHIFT];
     const start = this.#chain.word(node, START);
-    const base = ((node & UNIT_MASK) << 3) + start;
+    const base = ((node & UNIT_MASK) << BYTE_SHIFT) + start;
     let low = 0;
     let high = this.#chain.word(node, COUNT);
     // Most searches are for the first entry or for an append.
@@ -288,7 +292,7 @@ export class PendingEntries {
     let at = this.#at;
     while (node !== 0) {
       const view = this.#arena.views[node >>> CHUNK_SHIFT];
-      const base = (node & UNIT_MASK) << 3;
+      const base = (node & UNIT_MASK) << BYTE_SHIFT;
       const end = chain.word(node, END);
       for (; at < end; at += ENTRY_BYTES) {
         const owner = view.getUint32(base + at + CONSUMER, true);
@@ -310,7 +314,7 @@ export class PendingEntries {
 
   /** Moves node[from, to) to node[at, …). */
   #move(node: number, from: number, to: number, at: number): void {
-    const base = (node & UNIT_MASK) << 3;
+    const base = (node & UNIT_MASK) << BYTE_SHIFT;
     this.#arena.bytes[node >>> CHUNK_SHIFT].copyWithin(base + at, base + from, base + to);
   }
 }

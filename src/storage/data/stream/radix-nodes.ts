@@ -3,7 +3,8 @@
  * has one node for each key, one for each branch point, and one for each run of bytes in between, unless that run is
  * only the single byte that selects a child of the preceding node.
  */
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import { type IdChain, KEY_AT } from './id-chain.ts';
 
 const KEY_BYTES = 16;
@@ -48,8 +49,8 @@ function runNodeCount(from: number, to: number): number {
 function sharedBytes(arena: Arena, left: number, right: number): number {
   const a = arena.bytes[left >>> CHUNK_SHIFT];
   const b = arena.bytes[right >>> CHUNK_SHIFT];
-  const aAt = ((left & UNIT_MASK) << 3) + KEY_AT;
-  const bAt = ((right & UNIT_MASK) << 3) + KEY_AT;
+  const aAt = ((left & UNIT_MASK) << BYTE_SHIFT) + KEY_AT;
+  const bAt = ((right & UNIT_MASK) << BYTE_SHIFT) + KEY_AT;
   let i = 0;
   while (i < KEY_BYTES && a[aAt + i] === b[bAt + i]) i++;
   return i;

@@ -4,7 +4,9 @@ import { ByteWriter, fromLatin1, latin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
+import { MAX_CHUNKS } from '#storage/data/address.ts';
 import { Arena, ArenaFullError } from '#storage/data/arena.ts';
+import { testArena } from '#storage/data/testing/arena.ts';
 import { StreamId } from './id.ts';
 import { Stream } from './stream.ts';
 
@@ -154,7 +156,7 @@ for (const [seed, range, nodeEntries, nodeBytes] of [
 ]) {
   test(`entries stay sorted by id under random insertions and removals (seed ${seed})`, () => {
     const random = new Prng(seed);
-    const arena = new Arena();
+    const arena = testArena();
     const checked = new Checked(arena);
     checked.stream.entries.nodeEntries = nodeEntries;
     checked.stream.entries.nodeBytes = nodeBytes;
@@ -185,7 +187,7 @@ for (const [seed, range, nodeEntries, nodeBytes] of [
 }
 
 test('a stream of 10^5 small entries uses less than 14 bytes per entry', () => {
-  const arena = new Arena();
+  const arena = testArena();
   const stream = new Stream(arena);
   const root = stream.create();
   const content = contentOf(['f1', 'v1', 'f2', 'v2']);
@@ -201,7 +203,7 @@ test('a stream of 10^5 small entries uses less than 14 bytes per entry', () => {
 });
 
 test('approximate and exact trimming remove as many entries as in Redis', () => {
-  const stream = new Stream(new Arena());
+  const stream = new Stream(testArena());
   stream.open(stream.create());
   stream.entries.nodeEntries = 10;
   const content = contentOf(['f', 'v']);
@@ -238,7 +240,7 @@ test('pending entries stay sorted and correctly counted for the group and each c
     [3, 20_000],
   ]) {
     const random = new Prng(seed);
-    const arena = new Arena();
+    const arena = testArena();
     const stream = new Stream(arena);
     let root = stream.create();
     const { groups } = stream;
@@ -401,7 +403,7 @@ function pendingOf({ stream, root }: Checked): string {
 
 test('compaction preserves the content of streams and releases memory', () => {
   const random = new Prng(9);
-  const arena = new Arena();
+  const arena = testArena();
   const all: Checked[] = [];
   const contents = [1, 20, 400, 900, 1500].map((size) => contentOf(['field', 'v'.repeat(size)]));
   for (let i = 0; i < 3000; i++) {
@@ -445,7 +447,7 @@ test('compaction preserves the content of streams and releases memory', () => {
 
 test('a change leaves the stream unchanged if any of its allocations fails', () => {
   for (const size of [1, 56, 57, 900, 2000]) {
-    const arena = new Arena(2046, 2048);
+    const arena = new Arena(MAX_CHUNKS - 2);
     const checked = new Checked(arena);
     const random = new Prng(size);
     for (let i = 1; i <= size; i++) checked.put(BigInt(i * 2), ['f', 'v'.repeat(64)]);

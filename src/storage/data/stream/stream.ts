@@ -9,7 +9,8 @@
  *
  * If a change throws ArenaFullError, the stream is unchanged.
  */
-import { type Arena, ArenaFullError, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import { type Arena, ArenaFullError } from '#storage/data/arena.ts';
 import { ConsumerGroups, GROUPS } from './consumer-groups.ts';
 import { StreamEntries } from './entries.ts';
 import { StreamId } from './id.ts';
@@ -60,7 +61,7 @@ export class Stream {
   open(root: number): void {
     this.root = root;
     const view = this.#arena.views[root >>> CHUNK_SHIFT];
-    const at = (root & UNIT_MASK) << 3;
+    const at = (root & UNIT_MASK) << BYTE_SHIFT;
     this.lastId.readFrom(view, at + LAST_ID * 4);
     this.maxDeletedId.readFrom(view, at + MAX_DELETED_ID * 4);
     this.entries.open(root);
@@ -79,7 +80,7 @@ export class Stream {
 
   get entriesAdded(): number {
     const { root } = this;
-    const at = ((root & UNIT_MASK) << 3) + ENTRIES_ADDED * 4;
+    const at = ((root & UNIT_MASK) << BYTE_SHIFT) + ENTRIES_ADDED * 4;
     return this.#arena.views[root >>> CHUNK_SHIFT].getFloat64(at, true);
   }
 
@@ -116,7 +117,7 @@ export class Stream {
   setIds(lastId: StreamId, entriesAdded: number, maxDeletedId: StreamId): void {
     const { root } = this;
     const view = this.#arena.views[root >>> CHUNK_SHIFT];
-    const at = (root & UNIT_MASK) << 3;
+    const at = (root & UNIT_MASK) << BYTE_SHIFT;
     lastId.writeTo(view, at + LAST_ID * 4);
     maxDeletedId.writeTo(view, at + MAX_DELETED_ID * 4);
     view.setFloat64(at + ENTRIES_ADDED * 4, entriesAdded, true);
@@ -139,7 +140,7 @@ export class Stream {
   copy(root: number): number {
     const copy = this.create();
     const words = this.#arena.words[root >>> CHUNK_SHIFT];
-    const at = (root & UNIT_MASK) << 1;
+    const at = (root & UNIT_MASK) << WORD_SHIFT;
     for (let i = LAST_ID; i < GROUPS; i++) this.#chain.setWord(copy, i, words[at + i]);
     try {
       this.#chain.copy(root, copy);

@@ -27,6 +27,21 @@ function stepsOfPass({ keyspace }: Driver, between?: (step: number) => void): nu
   return steps;
 }
 
+test('a pass that missed a change caches nothing, even if a later pass has begun the same slot', () => {
+  const driver = new Driver('primary');
+  const setAll = (value: string): void => {
+    for (let i = 0; i < 1000; i++) driver.set(`{one}${i}`, value);
+  };
+  setAll('old');
+  const [earlier, later] = [0, 1].map(() => driver.keyspace.startDigestPass());
+  expect(earlier.step(1)).toBe(false);
+  setAll('new');
+  expect(later.step(1)).toBe(false);
+  earlier.step(Infinity);
+  later.step(Infinity);
+  expect(driver.keyspace.digest()).toBe(uncachedDigest(driver));
+});
+
 test.each(LARGE_TYPES)(
   'a large %s is digested in steps, and only once even if other keys change',
   (type) => {

@@ -2,9 +2,7 @@
  * Refreshes the cached digests (digest.ts) of a range of slots in small steps between commands, so that a later request
  * for their digest only has to hash what has changed since. One such run over the range is a *pass*. If a slot or value
  * changes while it is being hashed, the pass does not retry it and leaves it to that later request, so a pass always
- * ends.
- *
- * Invariant: if two unfinished passes cover the same slot, only the later one may be continued.
+ * ends. Passes may overlap.
  */
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import type { Table } from '#storage/data/table.ts';
@@ -25,7 +23,7 @@ const MIN_CACHED_BYTES = 256 * 1024;
 
 /** Keeps the results of a pass; implemented by `Digest`. */
 interface DigestCache {
-  beginSlot(slot: number): boolean;
+  beginSlot(slot: number, content: ContentDigest): boolean;
   endSlot(slot: number, content: ContentDigest): void;
   ofValue(slot: number, hash: number, name: string): ValueDigest;
   forgetValue(slot: number, hash: number): void;
@@ -68,7 +66,7 @@ export class DigestPass {
     this.#leftBytes = maxBytes;
     while (this.#slot <= this.#last && this.#leftBytes > 0) {
       if (!this.#isBegun) {
-        this.#isBegun = digest.beginSlot(this.#slot);
+        this.#isBegun = digest.beginSlot(this.#slot, this.#content);
         if (!this.#isBegun) this.#slot++;
       } else if (this.#large.length > 0) {
         this.#digestLarge();

@@ -34,6 +34,8 @@ export class Digest {
   readonly #content = new ContentDigest();
   /** Cached digests of large values, by slot and key hash. */
   readonly #values = new Map<number, Map<number, ValueDigest>>();
+  /** For each slot in progress, the sum of the pass that began it last. An earlier pass may have missed a change. */
+  readonly #sums = new Map<number, ContentDigest>();
 
   constructor(store: DigestStore) {
     this.#store = store;
@@ -91,14 +93,17 @@ export class Digest {
   }
 
   /** Called when a pass reaches a slot. Returns false if the slot is clean. */
-  beginSlot(slot: number): boolean {
+  beginSlot(slot: number, content: ContentDigest): boolean {
     if (this.#dirty[slot] === 0) return false;
+    this.#sums.set(slot, content);
     this.#dirty[slot] = IN_PROGRESS;
     return true;
   }
 
-  /** Caches the result of the pass, unless the slot changed in the meantime. */
+  /** Caches the result of the pass, unless the slot changed or another pass began it in the meantime. */
   endSlot(slot: number, content: ContentDigest): void {
+    if (this.#sums.get(slot) !== content) return;
+    this.#sums.delete(slot);
     if (this.#dirty[slot] === IN_PROGRESS) this.#keep(slot, content);
   }
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { testArena } from '#storage/data/testing/arena.ts';
 import { Store } from '#storage/keyspace/store.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { RandomChanges } from '#storage/keyspace/testing/random-changes.ts';
@@ -9,7 +10,7 @@ import { EffectPrefetcher } from './prefetch.ts';
 test('prefetching steps correctly over effects of every kind', () => {
   const driver = new Driver('primary');
   const changes = new RandomChanges(driver, new Prng(5), { keys: 30, elements: 40, drops: true });
-  const ahead = new EffectPrefetcher(new Store([1, 2], new Watches()));
+  const ahead = new EffectPrefetcher(new Store([1, 2], new Watches(), testArena()));
   for (let round = 0; round < 500; round++) {
     for (let step = 0; step < 20; step++) changes.change();
     driver.keyspace.nowMs += 20;

@@ -7,7 +7,8 @@
  * misinterpreted until their keys are accessed again.
  */
 import { Prng } from '#base/prng.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import { NO_TIME_MASK, TIME_MODULUS, TIME_SHIFT } from '#storage/keyspace/record.ts';
 
 /** The initial count of a new key, so that it is not evicted first. */
@@ -83,14 +84,14 @@ export class AccessTimes {
   /** Sets the stamp of the new record `next`, which replaces `old` with a different value. */
   replacedWhole(old: number, next: number): void {
     if (!this.#counting) return;
-    const head = this.#words[old >>> CHUNK_SHIFT][(old & UNIT_MASK) << 1];
+    const head = this.#words[old >>> CHUNK_SHIFT][(old & UNIT_MASK) << WORD_SHIFT];
     this.#setStamp(next, this.afterReplacing(head));
   }
 
   /** Records an access to the record. */
   touch(record: number): void {
     const words = this.#words[record >>> CHUNK_SHIFT];
-    const at = (record & UNIT_MASK) << 1;
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
     const old = words[at];
     let stamp = this.#fresh;
     if (this.#isSpecial) {
@@ -105,7 +106,7 @@ export class AccessTimes {
   /** Sets the stamp of the new record `next`, which replaces `old` with the same value before a partial change. */
   replaced(old: number, next: number): void {
     if (!this.#isSpecial) return;
-    const head = this.#words[old >>> CHUNK_SHIFT][(old & UNIT_MASK) << 1];
+    const head = this.#words[old >>> CHUNK_SHIFT][(old & UNIT_MASK) << WORD_SHIFT];
     this.#setStamp(next, this.#noTouch ? head & ~NO_TIME_MASK : this.#counted(head));
   }
 
@@ -141,7 +142,7 @@ export class AccessTimes {
 
   /** Returns the record's eviction score. Records with a higher score are evicted first. */
   evictionScoreOf(record: number): number {
-    const head = this.#words[record >>> CHUNK_SHIFT][(record & UNIT_MASK) << 1];
+    const head = this.#words[record >>> CHUNK_SHIFT][(record & UNIT_MASK) << WORD_SHIFT];
     return this.#counting
       ? MAX_COUNT - this.countOf(head)
       : this.#nowSeconds - this.secondsOf(head);
@@ -171,7 +172,7 @@ export class AccessTimes {
 
   #setStamp(record: number, stamp: number): void {
     const words = this.#words[record >>> CHUNK_SHIFT];
-    const at = (record & UNIT_MASK) << 1;
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
     words[at] = (words[at] & NO_TIME_MASK) | stamp;
   }
 }

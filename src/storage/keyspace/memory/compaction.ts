@@ -7,7 +7,8 @@
  * several rounds in a row make no progress. If the unused memory would take the process beyond its memory budget,
  * compaction is *urgent*, and the member changes no keys until it has caught up.
  */
-import { CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import { LARGEST_ORDINARY_BYTES } from '#storage/data/arena.ts';
 import { TABLE_COUNT } from '#storage/keyspace/databases.ts';
 import { TYPE_STRING } from '#storage/keyspace/record.ts';
 import type { Store } from '#storage/keyspace/store.ts';
@@ -65,6 +66,8 @@ export class Compaction {
   #wasteStuck = 0;
   /** No deleted data waited to be freed at that time. Such data cannot move, but it blocks compaction only briefly. */
   #isStranded = false;
+  /** The slice has moved a record of a large class. That takes milliseconds, so it ends the slice. */
+  #hasMovedLarge = false;
   #idleSlices = 0;
   #postponedSlices = 0;
   /** The size of the arena when the postponement began. */
@@ -115,7 +118,8 @@ export class Compaction {
     if (this.#postponedSlices > 0 && !hasGrown && !isUrgent) return true;
     this.#store.forget();
     let left = budget;
-    while (left > 0 && this.active) left -= this.#step(left);
+    this.#hasMovedLarge = false;
+    while (left > 0 && this.active && !this.#hasMovedLarge) left -= this.#step(left);
     return this.active;
   }
 
@@ -255,7 +259,8 @@ export class Compaction {
     const { arena, index, large } = this.#store;
     large.recordMoved(old, next);
     this.moves++;
-    const heapPosition = arena.words[next >>> CHUNK_SHIFT][((next & UNIT_MASK) << 1) + 1];
+    this.#hasMovedLarge ||= arena.capacity(next) > LARGEST_ORDINARY_BYTES;
+    const heapPosition = arena.words[next >>> CHUNK_SHIFT][((next & UNIT_MASK) << WORD_SHIFT) + 1];
     if (heapPosition !== 0) index.heap.moved(heapPosition - 1, next);
   }
 }

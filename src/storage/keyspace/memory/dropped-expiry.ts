@@ -6,7 +6,7 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import type { Table } from '#storage/data/table.ts';
 import type { UndoLog } from '#storage/keyspace/effects/undo-log.ts';
-import { type SlotIndex, TABLE_ROOT_BYTES } from '#storage/keyspace/slot-index.ts';
+import { type SlotIndex, TABLE_ROOT_UNITS } from '#storage/keyspace/slot-index.ts';
 
 /** The part of the store that finds a record in the dropped tables. */
 interface DroppedTables {
@@ -30,7 +30,7 @@ export function removeDroppedFromHeap(store: DroppedTables, key: ByteRange): voi
   heap.remove(0);
   for (const { first, root, counts, due } of undo.parts) {
     if (slot < first || slot >= first + counts.length) continue;
-    const tableRoot = root + (slot - first) * (TABLE_ROOT_BYTES / 8);
+    const tableRoot = root + (slot - first) * TABLE_ROOT_UNITS;
     if (table.find(tableRoot, key.bytes, key.start, key.end, hash) !== record) continue;
     due.push({ record, timeMs });
     return;

@@ -1,18 +1,19 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
-import { Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import { testArena } from '#storage/data/testing/arena.ts';
 import { ExpiryHeap } from './expiry-heap.ts';
 
 test('the top is always the earliest time, and every record stores its heap position', () => {
   for (const seed of [1, 2]) {
     const random = new Prng(seed);
-    const arena = new Arena();
+    const arena = testArena();
     const heap = new ExpiryHeap(arena);
     const model = new Map<number, number>();
     const records: number[] = [];
     let lost = false;
     const positionOf = (record: number): number =>
-      arena.words[record >>> CHUNK_SHIFT][((record & UNIT_MASK) << 1) + 1] - 1;
+      arena.words[record >>> CHUNK_SHIFT][((record & UNIT_MASK) << WORD_SHIFT) + 1] - 1;
     for (let step = 0; step < 60_000; step++) {
       const grows = random.chance(step < 35_000 ? 0.7 : 0.3);
       const record = records[random.below(Math.max(1, records.length))];

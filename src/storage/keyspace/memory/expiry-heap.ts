@@ -5,7 +5,8 @@
  * The heap is stored in pages of typed arrays, so growing copies nothing. Invariants: no node is later than its
  * children; word 1 of the record at position p is p + 1.
  */
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 
 const PAGE_SHIFT = 14;
 const PAGE_ENTRIES = 1 << PAGE_SHIFT;
@@ -153,6 +154,6 @@ export class ExpiryHeap {
   }
 
   #setPosition(record: number, value: number): void {
-    this.#words[record >>> CHUNK_SHIFT][((record & UNIT_MASK) << 1) + 1] = value;
+    this.#words[record >>> CHUNK_SHIFT][((record & UNIT_MASK) << WORD_SHIFT) + 1] = value;
   }
 }

@@ -6,10 +6,10 @@
  */
 import { invariant } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
 import { endOfTables, firstTableOf, TABLE_COUNT, tableOf } from '#storage/keyspace/databases.ts';
 import type { DroppedPart } from '#storage/keyspace/effects/undo-log.ts';
-import { SlotIndex, TABLE_ROOT_BYTES } from '#storage/keyspace/slot-index.ts';
+import { SlotIndex, TABLE_ROOT_BYTES, TABLE_ROOT_UNITS } from '#storage/keyspace/slot-index.ts';
 import type { Store } from '#storage/keyspace/store.ts';
 
 const NO_KEYS = new Int32Array(TABLE_COUNT);
@@ -148,7 +148,7 @@ function detachTables(
   const root = store.arena.alloc(TABLE_ROOT_BYTES * counts.length);
   for (let i = 0; i < counts.length; i++) {
     const from = index.rootOf(first + i);
-    const to = root + i * (TABLE_ROOT_BYTES / 8);
+    const to = root + i * TABLE_ROOT_UNITS;
     copyRoot(store, from, to);
     store.table.initialize(from);
     if (counts[i] > 0) store.snapshotScan.tableDropped(index, first + i, to);
@@ -259,7 +259,7 @@ export function undrop(store: Store): void {
   const { length } = part.counts;
   for (let i = 0; i < length; i++) {
     invariant(index.counts[first + i] === 0, 'changes after a drop are undone first');
-    copyRoot(store, part.root + i * (TABLE_ROOT_BYTES / 8), index.rootOf(first + i));
+    copyRoot(store, part.root + i * TABLE_ROOT_UNITS, index.rootOf(first + i));
   }
   arena.free(part.root);
   for (const { record, timeMs } of part.due) index.heap.insert(record, timeMs);
@@ -278,8 +278,8 @@ function keepOrFree(store: Store, part: DroppedPart): void {
 function copyRoot({ arena }: Store, from: number, to: number): void {
   const fromWords = arena.words[from >>> CHUNK_SHIFT];
   const toWords = arena.words[to >>> CHUNK_SHIFT];
-  const fromAt = (from & UNIT_MASK) << 1;
-  const toAt = (to & UNIT_MASK) << 1;
+  const fromAt = (from & UNIT_MASK) << WORD_SHIFT;
+  const toAt = (to & UNIT_MASK) << WORD_SHIFT;
   for (let i = 0; i < TABLE_ROOT_BYTES / 4; i++) toWords[toAt + i] = fromWords[fromAt + i];
 }
 

@@ -6,12 +6,13 @@
  * Queued tables are not freed while a snapshot is being written, because the snapshot may still need their keys. A
  * large value that the snapshot has partly written is freed only after the rest is written.
  */
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import type { Table } from '#storage/data/table.ts';
 import type { DroppedPart, KeptReceiver } from '#storage/keyspace/effects/undo-log.ts';
 import { type CollectionType, HEADER_BYTES, TYPE_STRING } from '#storage/keyspace/record.ts';
 import { typeOfRecord } from '#storage/keyspace/records.ts';
-import { TABLE_ROOT_BYTES } from '#storage/keyspace/slot-index.ts';
+import { TABLE_ROOT_UNITS } from '#storage/keyspace/slot-index.ts';
 import type { LargeValues } from '#storage/keyspace/transfer/large-values.ts';
 import type { Values } from '#storage/keyspace/values.ts';
 import type { ExpiryHeap } from './expiry-heap.ts';
@@ -160,7 +161,7 @@ export class LazyFree implements KeptReceiver {
     this.#heap = part.heap.use === 'live' ? part.heap : null;
     const slots = part.counts.length;
     while (left > 0 && this.#slot < slots) {
-      const root = part.root + this.#slot * (TABLE_ROOT_BYTES / 8);
+      const root = part.root + this.#slot * TABLE_ROOT_UNITS;
       const count = this.#table.size(root);
       if (count === 0 && this.#cursor === 0) {
         left -= 1 / EMPTY_SLOTS_PER_UNIT;
@@ -210,7 +211,7 @@ export class LazyFree implements KeptReceiver {
   #freeValueOf(record: number, objects: number): void {
     const chunk = record >>> CHUNK_SHIFT;
     const words = this.#arena.words[chunk];
-    const at = (record & UNIT_MASK) << 1;
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
     const heapPosition = words[at + 1];
     if (heapPosition !== 0 && this.#heap !== null) this.#heap.remove(heapPosition - 1);
     const type = typeOfRecord(this.#arena, record, words[at]);

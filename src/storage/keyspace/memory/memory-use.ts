@@ -26,6 +26,8 @@ const DEAD_BYTES = 16 * 1024 * 1024;
  * replica's fragmentation differs from its primary's.
  */
 const SPARE_CHUNKS = 288;
+/** Key counts are signed 32-bit integers. The rest of their range is for the command that crosses this limit. */
+export const MAX_KEYS = 2 ** 30;
 
 /**
  * Below this limit all writes are refused. This matches Redis, which uses more even when empty, so a limit of 1 forbids
@@ -81,9 +83,17 @@ export class MemoryUse {
 
   /** Estimates the memory of `count` live keys. */
   ofKeys(count: number): number {
-    const { arena, index, stagedIndex } = this.#store;
-    const all = index.size + (stagedIndex === null ? 0 : stagedIndex.size);
-    return Math.floor((arena.usedBytes - this.deadBytes) * (count / all));
+    return Math.floor((this.#store.arena.usedBytes - this.deadBytes) * (count / this.#keyCount));
+  }
+
+  /** True if the shard accepts no more keys. */
+  get hasMaxKeys(): boolean {
+    return this.#keyCount >= MAX_KEYS;
+  }
+
+  get #keyCount(): number {
+    const { index, stagedIndex } = this.#store;
+    return index.size + (stagedIndex === null ? 0 : stagedIndex.size);
   }
 
   /** All allocated bytes, including deleted data that is not freed yet. */
@@ -107,10 +117,10 @@ export class MemoryUse {
   /**
    * True if keys and values use at most `limitBytes`. Called before each command that allocates memory. If too much
    * memory is held, it frees deleted data itself, so that writers cannot outpace the background slices. Regardless of
-   * the limit, it returns false if the arena is running out of addresses.
+   * the limit, it returns false if the arena is running out of addresses or the shard has {@link MAX_KEYS} keys.
    */
   isWithin(limitBytes: number): boolean {
-    if (limitBytes < MIN_LIMIT_BYTES) return false;
+    if (limitBytes < MIN_LIMIT_BYTES || this.hasMaxKeys) return false;
     if (this.#store.arena.chunksLeft < SPARE_CHUNKS) {
       this.#store.lazyFree.freeSlice(MAX_FREED);
       if (this.#store.arena.chunksLeft < SPARE_CHUNKS) return false;

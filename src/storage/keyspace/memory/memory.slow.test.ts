@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
-import { LARGEST_CLASS_BYTES } from '#storage/data/arena.ts';
+import { MAX_CHUNKS } from '#storage/data/address.ts';
+import { Arena, LARGEST_ORDINARY_BYTES } from '#storage/data/arena.ts';
 import { Store } from '#storage/keyspace/store.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { RandomChanges } from '#storage/keyspace/testing/random-changes.ts';
@@ -26,7 +27,7 @@ test.for([false, true])('compaction waits after an export unless the arena grows
   const fullBytes = keyspace.reservedBytes;
   keyspace.dropSlots(0, 12_000);
   while (keyspace.freeSlice(100_000));
-  if (grows) driver.set('large', 'v'.repeat(LARGEST_CLASS_BYTES));
+  if (grows) driver.set('large', 'v'.repeat(LARGEST_ORDINARY_BYTES));
   commit(driver);
   for (let slice = 0; slice < 20; slice++) keyspace.compactSlice(100_000);
   expect(keyspace.reservedBytes < fullBytes).toBe(grows);
@@ -242,12 +243,12 @@ test('encoding names match Redis 7.2, and only lists return to a smaller encodin
 });
 
 test('writes are refused before the arena runs out of addresses, regardless of maxmemory', () => {
-  const { arena, memory } = new Store([1, 2], new Watches());
+  const { arena, memory } = new Store([1, 2], new Watches(), new Arena(MAX_CHUNKS - 2047));
   const blocks: number[] = [];
   // The system does not back memory that is never touched.
-  while (memory.isWithin(Infinity)) blocks.push(arena.alloc(LARGEST_CLASS_BYTES + 1));
+  while (memory.isWithin(Infinity)) blocks.push(arena.alloc(LARGEST_ORDINARY_BYTES + 1));
   expect(blocks.length).toBeGreaterThan(1700);
-  for (let more = 0; more < 256; more++) blocks.push(arena.alloc(LARGEST_CLASS_BYTES + 1));
+  for (let more = 0; more < 256; more++) blocks.push(arena.alloc(LARGEST_ORDINARY_BYTES + 1));
   for (const block of blocks) arena.free(block);
   expect(memory.isWithin(Infinity)).toBe(true);
 });

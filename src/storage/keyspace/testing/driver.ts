@@ -2,6 +2,7 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { StreamPartWriter } from '#storage/data/stream/parts.ts';
+import { testArena } from '#storage/data/testing/arena.ts';
 import { DATABASE_COUNT, prefixOf } from '#storage/keyspace/databases.ts';
 import { type ElementVisitor, Keyspace } from '#storage/keyspace/keyspace.ts';
 import { ENCODING_TIMED, TYPE_NAMES, type TypeName } from '#storage/keyspace/record.ts';
@@ -14,7 +15,7 @@ export class Driver {
   readonly keyspace: Keyspace;
 
   constructor(role: 'primary' | 'replica', hashSeed: readonly [number, number] = [1, 2]) {
-    this.keyspace = new Keyspace({ hashSeed });
+    this.keyspace = new Keyspace({ hashSeed, arena: testArena() });
     this.keyspace.role = role;
     this.keyspace.recording = role === 'primary';
     this.keyspace.nowMs = 1_000_000;

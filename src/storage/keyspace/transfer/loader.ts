@@ -14,7 +14,7 @@ import { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
-import { CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
 import { clientNameStart, tableOf } from '#storage/keyspace/databases.ts';
 import {
   type CollectionType,
@@ -66,7 +66,7 @@ export class Loader implements RecordPartVisitor {
   writeString(record: number, offset: number, part: ByteRange): void {
     const { arena } = this.#store;
     const chunk = record >>> CHUNK_SHIFT;
-    const at = (record & UNIT_MASK) << 1;
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
     const to = (at << 2) + HEADER_BYTES + arena.words[chunk][at + 2] + offset;
     copyBytes(arena.views[chunk], to, part.view, part.start, part.end - part.start);
   }
@@ -170,7 +170,7 @@ export class Loader implements RecordPartVisitor {
   #insert(record: number, { accessedAt24, expiresAtMs }: RecordHead): number {
     const store = this.#store;
     const words = store.arena.words[record >>> CHUNK_SHIFT];
-    const at = (record & UNIT_MASK) << 1;
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
     words[at] = (words[at] & NO_TIME_MASK) | (accessedAt24 << TIME_SHIFT);
     store.insert(record);
     store.setExpiry(expiresAtMs);

@@ -3,7 +3,8 @@
  * of commands. A single instance is reused, so reading allocates no objects.
  */
 import { ByteRange } from '#base/byte-range.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import type { ExpiryHeap } from '#storage/keyspace/memory/expiry-heap.ts';
 import {
   CHUNK_BYTES,
@@ -45,7 +46,7 @@ export class RecordReader {
   read(record: number, heap: ExpiryHeap): void {
     const { words, bytes, views } = this.#arena;
     const chunk = record >>> CHUNK_SHIFT;
-    const at = (record & UNIT_MASK) << 1;
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
     const head = words[chunk][at];
     const heapPosition = words[chunk][at + 1];
     const start = (at << 2) + HEADER_BYTES;

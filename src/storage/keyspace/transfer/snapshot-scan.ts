@@ -12,7 +12,8 @@
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { invariant } from '#base/invariant.ts';
-import { type Arena, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import type { Table } from '#storage/data/table.ts';
 import { TABLE_COUNT } from '#storage/keyspace/databases.ts';
 import { MAX_PREFETCH_KEYS } from '#storage/keyspace/prefetch.ts';
@@ -159,7 +160,7 @@ export class SnapshotScan {
   /** Called before a record is changed or deleted. Emits it first if it has not been emitted yet. */
   beforeChange(record: number): void {
     const words = this.#store.arena.words[record >>> CHUNK_SHIFT];
-    const at = (record & UNIT_MASK) << 1;
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
     const head = words[at];
     const { epoch } = this;
     if (((head >>> EPOCH_SHIFT) & EPOCH_MASK) === epoch || this.#index === null) return;
@@ -227,7 +228,7 @@ export class SnapshotScan {
     let seen = arena.touch(found, count);
     for (let i = 0; i < count; i++) {
       const words = arena.words[found[i] >>> CHUNK_SHIFT];
-      const at = (found[i] & UNIT_MASK) << 1;
+      const at = (found[i] & UNIT_MASK) << WORD_SHIFT;
       if ((words[at] & TYPE_MASK) !== TYPE_STRING) continue;
       const bytes = HEADER_BYTES + words[at + 2] + words[at + 3];
       const last = at + Math.min((bytes - 1) >>> 2, PREFETCH_WORDS);

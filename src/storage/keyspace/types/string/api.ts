@@ -6,7 +6,7 @@
  */
 import { copyBytes, viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
-import { CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena.ts';
+import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
 import { CHUNK_BYTES } from '#storage/data/arena-chunks.ts';
 import { EFFECT, UNDO } from '#storage/keyspace/effects/effects.ts';
 import {
@@ -55,7 +55,7 @@ export class Strings {
     if (old !== 0 && this.#canOverwriteInPlace(old, keyEnd - keyStart, length)) {
       if (store.keeping) this.#keepValue(key, keyStart, keyEnd);
       const words = arena.words[old >>> CHUNK_SHIFT];
-      const at = (old & UNIT_MASK) << 1;
+      const at = (old & UNIT_MASK) << WORD_SHIFT;
       words[at] =
         (words[at] & ((EPOCH_MASK << EPOCH_SHIFT) | TYPE_MASK)) |
         (encoding << ENCODING_SHIFT) |
@@ -71,7 +71,7 @@ export class Strings {
       }
     }
     const { record } = store;
-    const to = ((record & UNIT_MASK) << 3) + HEADER_BYTES + keyEnd - keyStart;
+    const to = ((record & UNIT_MASK) << BYTE_SHIFT) + HEADER_BYTES + keyEnd - keyStart;
     copyBytes(arena.views[record >>> CHUNK_SHIFT], to, viewOf(value), valueStart, length);
     store.setExpiry(expiresAtMs);
     if (!store.changedKey()) return;
@@ -113,7 +113,7 @@ export class Strings {
     }
     const { record } = store;
     const chunk = record >>> CHUNK_SHIFT;
-    const valueAt = ((record & UNIT_MASK) << 3) + HEADER_BYTES + keyEnd - keyStart;
+    const valueAt = ((record & UNIT_MASK) << BYTE_SHIFT) + HEADER_BYTES + keyEnd - keyStart;
     if (offset > oldLength && !isZero) {
       arena.bytes[chunk].fill(0, valueAt + oldLength, valueAt + offset);
     }
@@ -142,14 +142,16 @@ export class Strings {
     const record = store.locate(key, keyStart, keyEnd);
     invariant(record !== 0, 'the string of an undone overwrite exists');
     const chunk = record >>> CHUNK_SHIFT;
-    const valueAt = ((record & UNIT_MASK) << 3) + HEADER_BYTES + keyEnd - keyStart;
+    const valueAt = ((record & UNIT_MASK) << BYTE_SHIFT) + HEADER_BYTES + keyEnd - keyStart;
     copyBytes(arena.views[chunk], valueAt + offset, viewOf(old), oldStart, oldEnd - oldStart);
-    arena.words[chunk][((record & UNIT_MASK) << 1) + 3] = oldLength;
+    arena.words[chunk][((record & UNIT_MASK) << WORD_SHIFT) + 3] = oldLength;
     store.changedKey();
   }
 
   #lengthOf(record: number): number {
-    return this.#store.arena.words[record >>> CHUNK_SHIFT][((record & UNIT_MASK) << 1) + 3];
+    return this.#store.arena.words[record >>> CHUNK_SHIFT][
+      ((record & UNIT_MASK) << WORD_SHIFT) + 3
+    ];
   }
 
   /**
@@ -193,7 +195,7 @@ export class Strings {
     const start = HEADER_BYTES + keyEnd - keyStart;
     if (start + length <= arena.capacity(old)) {
       const words = arena.words[old >>> CHUNK_SHIFT];
-      const at = (old & UNIT_MASK) << 1;
+      const at = (old & UNIT_MASK) << WORD_SHIFT;
       store.accessTimes.touch(old);
       words[at + 3] = length;
       return;
@@ -211,9 +213,9 @@ export class Strings {
     );
     copyBytes(
       arena.views[record >>> CHUNK_SHIFT],
-      ((record & UNIT_MASK) << 3) + start,
+      ((record & UNIT_MASK) << BYTE_SHIFT) + start,
       arena.views[old >>> CHUNK_SHIFT],
-      ((old & UNIT_MASK) << 3) + start,
+      ((old & UNIT_MASK) << BYTE_SHIFT) + start,
       oldLength,
     );
     store.accessTimes.replaced(old, record);
@@ -225,7 +227,7 @@ export class Strings {
     const { arena, record, undo, encoding } = this.#store;
     const chunk = record >>> CHUNK_SHIFT;
     const expiresAtMs = this.#store.expiryOf(record);
-    const start = ((record & UNIT_MASK) << 3) + HEADER_BYTES + keyEnd - keyStart;
+    const start = ((record & UNIT_MASK) << BYTE_SHIFT) + HEADER_BYTES + keyEnd - keyStart;
     undo.begin(EFFECT.set, key, keyStart, keyEnd);
     undo.uint8((encoding << 1) | (expiresAtMs === 0 ? 0 : 1));
     if (expiresAtMs !== 0) undo.float64(expiresAtMs);
@@ -242,7 +244,7 @@ export class Strings {
     oldLength: number,
   ): void {
     const { arena, record, undo } = this.#store;
-    const start = ((record & UNIT_MASK) << 3) + HEADER_BYTES + keyEnd - keyStart;
+    const start = ((record & UNIT_MASK) << BYTE_SHIFT) + HEADER_BYTES + keyEnd - keyStart;
     const from = Math.min(offset, oldLength);
     undo.begin(UNDO.unwrite, key, keyStart, keyEnd);
     undo.integer(from);

@@ -1,5 +1,5 @@
 /** Writes a large string to a snapshot in steps, as it was when the snapshot started, while commands change it. */
-import { CHUNK_SHIFT, UNIT_MASK } from '#storage/data/arena-chunks.ts';
+import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
 import { CHUNK_BYTES, HEADER_BYTES } from '#storage/keyspace/record.ts';
 import {
   type Opening,
@@ -39,7 +39,7 @@ export class StringScan extends OpenValue {
     const { address, size } = this;
     const { words, views } = this.store.arena;
     const chunk = address >>> CHUNK_SHIFT;
-    const at = (address & UNIT_MASK) << 1;
+    const at = (address & UNIT_MASK) << WORD_SHIFT;
     const valueAt = (at << 2) + HEADER_BYTES + words[chunk][at + 2];
     const start = index * CHUNK_BYTES;
     const end = Math.min(start + CHUNK_BYTES, size);
