@@ -52,12 +52,20 @@ nodeTypes:
   db.r6g.xlarge: {cpu: "4", memory: 26Gi}
   # A data member with 8 CPUs and 52 GiB of memory.
   db.r6g.2xlarge: {cpu: "8", memory: 52Gi}
+  # A data member with 16 CPUs and 105 GiB of memory.
+  db.r6g.4xlarge: {cpu: "16", memory: 105Gi}
+  # A data member with 32 CPUs and 209 GiB of memory.
+  db.r6g.8xlarge: {cpu: "32", memory: 209Gi}
   # A data member with 2 CPUs and 13 GiB of memory.
   db.r7g.large: {cpu: "2", memory: 13Gi}
   # A data member with 4 CPUs and 26 GiB of memory.
   db.r7g.xlarge: {cpu: "4", memory: 26Gi}
   # A data member with 8 CPUs and 52 GiB of memory.
   db.r7g.2xlarge: {cpu: "8", memory: 52Gi}
+  # A data member with 16 CPUs and 105 GiB of memory.
+  db.r7g.4xlarge: {cpu: "16", memory: 105Gi}
+  # A data member with 32 CPUs and 209 GiB of memory.
+  db.r7g.8xlarge: {cpu: "32", memory: 209Gi}
 
 # The zone of each subnet ID that a SubnetGroup may list, such as {subnet-abc123: eu-west-1a}. Zone names need no entry.
 subnets: {}

@@ -5,6 +5,7 @@
 import { fileURLToPath } from 'node:url';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { invariant } from '#base/invariant.ts';
+import { addressUnitEnvironment, maxDataBytesLike } from '#protocol/config/address-unit.ts';
 import { OPTIONS, type Options } from '#protocol/config/options.ts';
 import { nodeOptions } from '#control/resources/member.ts';
 import {
@@ -125,13 +126,23 @@ export function memberCommand(
       program,
       ...nodeArguments(options),
     ],
-    env: { NODE_COMPILE_CACHE: COMPILE_CACHE, ...MALLOC, ...(isPortable ? PORTABLE_MALLOC : {}) },
+    env: {
+      NODE_COMPILE_CACHE: COMPILE_CACHE,
+      ...MALLOC,
+      ...(isPortable ? PORTABLE_MALLOC : {}),
+      ...(member.kind === 'data' ? addressUnitEnvironment(maxmemoryBytes) : {}),
+    },
   };
 }
 
 /** Returns the memory available for keys in each data member, in bytes. */
 export function keyMemoryBytes(definition: ClusterDefinition): number {
   return dataMemoryOf(definition).maxmemoryBytes;
+}
+
+/** Returns the memory for the keys of a replay. Only the address unit of the cluster's members limits it. */
+export function replayLimitBytes(definition: ClusterDefinition): number {
+  return maxDataBytesLike(keyMemoryBytes(definition));
 }
 
 function memoryOf(definition: ClusterDefinition, member: Member) {

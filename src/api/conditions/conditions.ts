@@ -241,7 +241,7 @@ export const CLUSTER_CONDITIONS = {
   StorageFits: {
     meaning: 'The volumes are large enough for two snapshots of the memory and the log.',
     reasons: {
-      Fits: 'The volumes are large enough.',
+      Fits: 'The volumes are large enough. If larger ones would raise `maxmemory` above 27 GiB, the message has their size.',
       DiskFull: [
         'A member has no free space for its log. If the primary or a majority has none, writes are rejected; reads ' +
           'and deletes still work.',

@@ -4,6 +4,7 @@
  */
 import type { SlotRange } from '#base/slot.ts';
 import { memoryFor } from '#protocol/backup/fit.ts';
+import { PROCESS_UNIT } from '#storage/process-unit.ts';
 import { cutAtMs, type Manifest, type Part, totalsOf } from '#protocol/backup/manifest.ts';
 import type { RestoreTask } from '#protocol/backup/task.ts';
 import { AofError } from '#backup/convert/rdb/aof-error.ts';
@@ -88,7 +89,7 @@ async function openParts(
     engineVersion: manifest.cluster.engineVersion,
     furtherKeys: manifest.furtherKeys,
     leftOut: [],
-    memoryFor: (slots) => memoryFor(manifest, slots),
+    memoryFor: (slots) => memoryFor(manifest, slots, PROCESS_UNIT),
     streamInto: async (into, after) => {
       for (const part of manifest.parts) {
         await readPart(store, part, into.reader(laterMs(part)).onlySlots(part.slots), after);

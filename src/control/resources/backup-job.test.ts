@@ -1,9 +1,10 @@
 /** Tests the pod of a backup job: its mounts, its network access and its restrictions. */
 import { expect, test } from 'vitest';
+import type { BackupPods } from '#api/backup-pods.ts';
 import type { BackupLocation } from '#api/backups.ts';
 import { backupJobName } from '#api/names.ts';
 import { parseManifest } from '#api/schema/parse.ts';
-import { podSettings, backupJobObjects } from './backup-job.ts';
+import { podSettings, backupJobObjects, replayMemoryBytes } from './backup-job.ts';
 import type { BackupJobRequest } from './backup-job.ts';
 import { accessTo } from './backup-location.ts';
 
@@ -242,4 +243,19 @@ test.each([
 ])('the defaults adapt to backupPods.resources %j', (resources, requests, limits) => {
   const { containers } = podOf(requestIn({ backupPods: { resources } }));
   expect(containers[0].resources).toEqual({ requests, limits });
+});
+
+test('a job that replays or restores keys has the address unit of the members', () => {
+  const GIB = 2 ** 30;
+  const base = request(location({ volumeClaim: { name: 'backups' } }));
+  const variablesOf = (task: object) =>
+    podOf({ ...base, task: { ...base.task, ...task } }).containers[0].env;
+  const unit = (value: string) => [{ name: 'HOLDFAST_ADDRESS_UNIT', value }];
+  expect(variablesOf({ task: 'replay', memoryBytes: 27 * GIB })).toBeUndefined();
+  expect(variablesOf({ task: 'replay', memoryBytes: 92 * GIB })).toEqual(unit('32'));
+  expect(variablesOf({ task: 'check', maxmemoryBytes: 34 * GIB })).toEqual(unit('16'));
+
+  const largePod = { resources: { requests: {}, limits: { memory: '100Gi' } } } as BackupPods;
+  const replayGib = [1, 34].map((gib) => replayMemoryBytes(gib * GIB, largePod) / GIB);
+  expect(replayGib).toEqual([27, 59]);
 });

@@ -19,6 +19,7 @@ import {
 } from '#api/names.ts';
 import type { ObjectMeta, OwnerReference } from '#api/object.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
+import { addressUnitEnvironment, maxDataBytesLike } from '#protocol/config/address-unit.ts';
 import type { ClusterAccess, ShardAccess, Task } from '#protocol/backup/task.ts';
 import { locationLabels } from './backup-location.ts';
 import { backupEgress, backupPodSpec, backupResources } from './backup-pod.ts';
@@ -245,7 +246,7 @@ function podSpec(request: BackupJobRequest): object {
   return {
     restartPolicy: 'Never',
     terminationGracePeriodSeconds: 10,
-    ...backupPodSpec(request, container),
+    ...backupPodSpec({ ...request, environment: taskEnvironment(request.task) }, container),
   };
 }
 
@@ -258,14 +259,24 @@ function resourcesFor({ task, source, settings, heldBytes = 0 }: BackupJobReques
   return backupResources(settings, BASE_MIB + secondMib + shards * SHARD_MIB + heldMib, keysMib);
 }
 
-/** Returns the memory for the keys of a replay: that of a data member, unless the pod's memory limit is set. */
+/** Returns the variables that give a job the address unit of the members whose keys it holds or measures. */
+export function taskEnvironment(task: Task): Readonly<Record<string, string>> {
+  if (task.task === 'replay') return addressUnitEnvironment(task.memoryBytes);
+  return 'maxmemoryBytes' in task ? addressUnitEnvironment(task.maxmemoryBytes) : {};
+}
+
+/**
+ * Returns the memory for the keys of a replay: that of a data member, unless the pod's memory limit is set. A large pod
+ * keeps the members' address unit, because a wider one would overstate the size of the data in the backup's manifest.
+ */
 export function replayMemoryBytes(
   maxmemoryBytes: number,
   settings: BackupPods | undefined,
 ): number {
   const limitBytes = parseQuantity(settings?.resources.limits.memory ?? '');
   if (limitBytes === undefined) return maxmemoryBytes;
-  return Math.floor(Math.max(limitBytes - BASE_MIB * 2 ** 20, limitBytes / 4) / KEYS_TOLERANCE);
+  const keysBytes = Math.max(limitBytes - BASE_MIB * 2 ** 20, limitBytes / 4) / KEYS_TOLERANCE;
+  return Math.min(Math.floor(keysBytes), maxDataBytesLike(maxmemoryBytes));
 }
 
 /** Returns the memory that a pod needs to buffer one value of `bytes`. */

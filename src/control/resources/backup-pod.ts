@@ -29,6 +29,8 @@ interface BackupPod extends Locations {
   readonly userId: number | null;
   /** Volumes in addition to those of the locations. */
   readonly storage?: LocationParts;
+  /** Variables in addition to those of the locations. */
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
 /** @param container the container's name, arguments, resources and other fields that depend on its program */
@@ -42,6 +44,10 @@ export function backupPodSpec(request: BackupPod, container: object): object {
           locationParts(source, 'source', backups, optional === 'source'),
         ];
   if (request.storage !== undefined) locations.push(request.storage);
+  const variables = Object.entries(request.environment ?? {}).map(([key, value]) => ({
+    name: key,
+    value,
+  }));
   return {
     ...withoutEmpty({ serviceAccountName: identitiesOf(request)[0] }),
     automountServiceAccountToken: false,
@@ -60,7 +66,7 @@ export function backupPodSpec(request: BackupPod, container: object): object {
         imagePullPolicy: 'IfNotPresent',
         ...withoutEmpty({
           env: withUserVariables(
-            locations.flatMap(({ environment }) => environment),
+            [...locations.flatMap(({ environment }) => environment), ...variables],
             settings,
           ),
         }),

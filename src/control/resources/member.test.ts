@@ -263,3 +263,13 @@ test('members of both kinds mount the key of an encrypted cluster; without one n
   expect(plain.volumes.map(({ name }) => name)).not.toContain('encryption');
   expect(plain.containers[0].args).not.toContain('--encryption-key-file');
 });
+
+test('only a data member above 27 GiB gets an address unit, in a variable that earlier versions ignore', () => {
+  const containerOf = (gib: number, member = DATA) =>
+    template({}, { member, maxmemoryBytes: gib * 2 ** 30 }).spec.containers[0];
+  expect(containerOf(27)).not.toHaveProperty('env');
+  expect(containerOf(92, LOG)).not.toHaveProperty('env');
+  expect(containerOf(59)).toHaveProperty('env', [{ name: 'HOLDFAST_ADDRESS_UNIT', value: '16' }]);
+  expect(containerOf(92)).toHaveProperty('env', [{ name: 'HOLDFAST_ADDRESS_UNIT', value: '32' }]);
+  expect(containerOf(92).args).toHaveLength(containerOf(27).args.length);
+});

@@ -24,6 +24,7 @@ import {
   HEARTBEAT_PORT,
   servingSecretName,
 } from '#api/names.ts';
+import { addressUnitEnvironment } from '#protocol/config/address-unit.ts';
 import type { Options } from '#protocol/config/options.ts';
 import type { Member } from '#control/topology/members.ts';
 import type { ZoneSpread } from '#control/topology/zones.ts';
@@ -74,6 +75,7 @@ export interface MemberInputs {
   readonly resources: ContainerResources;
   readonly v8Options: readonly string[];
   readonly arguments: readonly string[];
+  readonly environment: Readonly<Record<string, string>>;
   readonly clientTlsSecret: string;
   /** '' without encryption at rest. */
   readonly encryptionSecret: string;
@@ -96,6 +98,7 @@ export function memberInputs(context: ClusterContext, choices: MemberChoices): M
     resources,
     v8Options: v8Options(member.kind, oldSpaceMib),
     arguments: nodeArguments(nodeOptions(context, choices)),
+    environment: member.kind === 'data' ? addressUnitEnvironment(choices.maxmemoryBytes) : {},
     clientTlsSecret: servesTls ? spec.tls.secretName || servingSecretName(name) : '',
     encryptionSecret: spec.storage.encryption.secretName,
     port: spec.port,
@@ -227,14 +230,15 @@ function podSpec(context: ClusterContext, member: Member, inputs: MemberInputs):
 }
 
 function container(inputs: MemberInputs, isPortable: boolean): object {
-  const env = Object.entries(PORTABLE_MALLOC).map(([name, value]) => ({ name, value }));
+  const variables = { ...(isPortable ? PORTABLE_MALLOC : {}), ...inputs.environment };
+  const env = Object.entries(variables).map(([name, value]) => ({ name, value }));
   return {
     name: CONTAINERS.member,
     image: inputs.image,
     imagePullPolicy: 'IfNotPresent',
     // The image's entry point is node itself, so that signals reach it and nothing else runs.
     args: [...inputs.v8Options, PATHS.entry, ...inputs.arguments],
-    ...(isPortable ? { env } : {}),
+    ...withoutEmpty({ env }),
     resources: inputs.resources,
     securityContext: CONTAINER_SECURITY,
     ports: [

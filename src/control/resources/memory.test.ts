@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { API_VERSION } from '#api/kinds.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { parseManifest } from '#api/schema/parse.ts';
+import { addressUnitFor, maxDataBytes, UNIT_GROWTH } from '#protocol/config/address-unit.ts';
 import {
   dataResources,
   MIN_DATA_MEMORY_BYTES,
@@ -73,6 +74,7 @@ test('a 512Mi limit gives 192Mi for data, which fits the default volume', () => 
     maxmemoryBytes: 192 * MIB,
     oldSpaceMib: 320,
     storageFits: true,
+    wantedMaxmemoryBytes: 192 * MIB,
     wantedStorageBytes: 2 * 192 * MIB + LOG_BUDGET_BYTES,
   });
 });
@@ -83,9 +85,55 @@ test('a volume that is too small lowers maxmemory until two snapshots and the lo
   expect(2 * plan.maxmemoryBytes + LOG_BUDGET_BYTES).toBeLessThanOrEqual(2 * GIB);
 });
 
-test('maxmemory never exceeds what a member can address', () => {
-  expect(planMemory(36 * GIB, 1000 * GIB).maxmemoryBytes).toBeLessThan(27 * GIB);
-  expect(planMemory(200 * GIB, 1000 * GIB).maxmemoryBytes).toBe(27 * GIB);
+test.for([
+  [36, 24.16, 8],
+  [41, 27, 8],
+  [50, 27, 8],
+  [51, 34.28, 16],
+  [88, 59, 16],
+  [136, 59, 16],
+  [137, 92.33, 32],
+  [183, 123, 32],
+  [512, 123, 32],
+])('a limit of %d GiB gives a maxmemory of %d GiB with the %d-byte unit', ([limit, data, unit]) => {
+  const { maxmemoryBytes } = planMemory(limit * GIB, 1000 * GIB);
+  expect(maxmemoryBytes / GIB).toBeCloseTo(data, 2);
+  expect(addressUnitFor(maxmemoryBytes)).toBe(unit);
+});
+
+test('members that have only the 8-byte unit get at most 27 GiB', () => {
+  expect(planMemory(200 * GIB, 1000 * GIB, false)).toMatchObject({
+    maxmemoryBytes: 27 * GIB,
+    wantedStorageBytes: 54.5 * GIB,
+  });
+});
+
+test('above 27 GiB, a volume must hold three times maxmemory', () => {
+  const plans = [54, 54.5, 102, 102.5, 276, 276.5, 369.5].map((gib) =>
+    planMemory(200 * GIB, gib * GIB),
+  );
+  expect(plans.map(({ maxmemoryBytes }) => maxmemoryBytes / GIB)).toEqual([
+    26.75, 27, 27, 34, 59, 92, 123,
+  ]);
+  expect(plans.map(({ storageFits }) => storageFits).lastIndexOf(false)).toBe(0);
+  expect(plans.map(({ wantedStorageBytes }) => wantedStorageBytes / GIB)).toEqual(
+    plans.map(() => 369.5),
+  );
+});
+
+test('the data of a full shard still fits after more memory or storage has widened the unit', () => {
+  const gibibytes = integer({ min: 1, max: 400 }).map((count) => count * GIB);
+  assert(
+    property(gibibytes, gibibytes, gibibytes, gibibytes, (a, b, c, d) => {
+      const [before, after] = [Math.min, Math.max].map(
+        (pick) => planMemory(pick(a, b), pick(c, d)).maxmemoryBytes,
+      );
+      const [from, to] = [before, after].map(addressUnitFor);
+      expect(before * (UNIT_GROWTH[to] / UNIT_GROWTH[from])).toBeLessThanOrEqual(after);
+      expect(after).toBeLessThanOrEqual(maxDataBytes(to));
+    }),
+    { numRuns: 1000 },
+  );
 });
 
 test('the smaller volume of data and log members counts', () => {

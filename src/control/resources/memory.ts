@@ -5,14 +5,25 @@
  * - The memory request equals the limit, so a member is not the first to be evicted under memory pressure.
  * - maxmemory plus all overhead stays below the limit.
  * - A volume must hold two snapshots and the log. If it is too small for that, maxmemory is lowered.
+ * - More memory or a larger volume never lowers maxmemory, and never makes the same data fill more of it.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { formatBytes, parseQuantity } from '#api/schema/quantity.ts';
+import { type AddressUnit, maxDataBytes } from '#protocol/config/address-unit.ts';
 import { maxmemoryFor } from '#protocol/config/budget.ts';
 
 const MIB = 2 ** 20;
-/** The memory that a member can address, minus its reserve. */
-const MAX_DATA_BYTES = 27 * 1024 * MIB;
+const GIB = 2 ** 30;
+
+/**
+ * The smallest maxmemory for each wider address unit, widest first. A wider unit pads the data, so it is used only if
+ * the padded data of a full shard with the previous unit still fits. Below that size, maxmemory stays at the most that
+ * the previous unit supports.
+ */
+const WIDE_UNITS: readonly { readonly unit: AddressUnit; readonly fromBytes: number }[] = [
+  { unit: 32, fromBytes: 92 * GIB },
+  { unit: 16, fromBytes: 34 * GIB },
+];
 
 /** The volume space for the transaction log, in addition to two snapshots. */
 export const LOG_BUDGET_BYTES = 512 * MIB;
@@ -97,29 +108,51 @@ export interface MemoryPlan {
   readonly maxmemoryBytes: number;
   /** For `--max-old-space-size`. */
   readonly oldSpaceMib: number;
-  /** False if the volume is too small for the memory limit, so that maxmemory was lowered. */
+  /** False if the volume lowered maxmemory below 27 GiB. A larger volume for more than that is optional. */
   readonly storageFits: boolean;
-  /** The volume size that the memory limit requires. */
+  /** The maxmemory that the memory limit allows, and the volume size that it requires. */
+  readonly wantedMaxmemoryBytes: number;
   readonly wantedStorageBytes: number;
 }
 
 /**
  * Divides a data member's memory limit between maxmemory and the V8 heap.
  * @param storageBytes the smallest volume of any member, including log members.
+ * @param hasWideUnits false for members of a version that has only the 8-byte address unit.
  */
-export function planMemory(memoryLimitBytes: number, storageBytes: number): MemoryPlan {
-  const byMemory = Math.min(MAX_DATA_BYTES, wholeMib(maxmemoryFor(memoryLimitBytes)));
-  const wantedStorageBytes = 2 * byMemory + LOG_BUDGET_BYTES;
-  const storageFits = storageBytes >= wantedStorageBytes;
+export function planMemory(
+  memoryLimitBytes: number,
+  storageBytes: number,
+  hasWideUnits = true,
+): MemoryPlan {
+  const affordableBytes = wholeMib(maxmemoryFor(memoryLimitBytes));
+  const byMemory = Math.min(maxDataBytes(8), affordableBytes);
+  const storageFits = storageBytes >= storageBytesFor(byMemory);
   const logBytes = Math.min(LOG_BUDGET_BYTES, storageBytes / 2);
   const byStorage = wholeMib((storageBytes - logBytes) / 2);
-  const maxmemoryBytes = storageFits ? byMemory : Math.min(byMemory, byStorage);
+  const narrowBytes = storageFits ? byMemory : Math.min(byMemory, byStorage);
+  const wideBytes = hasWideUnits ? affordableBytes : 0;
+  const wantedMaxmemoryBytes = wideMaxmemory(wideBytes) ?? byMemory;
+  const maxmemoryBytes =
+    wideMaxmemory(Math.min(wideBytes, wholeMib((storageBytes - logBytes) / 3))) ?? narrowBytes;
   return {
     maxmemoryBytes,
     oldSpaceMib: oldSpaceMib(maxmemoryBytes),
     storageFits,
-    wantedStorageBytes,
+    wantedMaxmemoryBytes,
+    wantedStorageBytes: storageBytesFor(wantedMaxmemoryBytes),
   };
+}
+
+/** Returns the maxmemory with a wider address unit, or null if `availableBytes` do not justify one. */
+function wideMaxmemory(availableBytes: number): number | null {
+  const wide = WIDE_UNITS.find(({ fromBytes }) => availableBytes >= fromBytes);
+  return wide === undefined ? null : Math.min(availableBytes, maxDataBytes(wide.unit));
+}
+
+/** Above 27 GiB a snapshot takes so long that the log needs the space of a third one. */
+function storageBytesFor(maxmemoryBytes: number): number {
+  return (maxmemoryBytes > maxDataBytes(8) ? 3 : 2) * maxmemoryBytes + LOG_BUDGET_BYTES;
 }
 
 /** Returns the smallest volume size in `spec`. A data member's content must also fit on a log member. */

@@ -148,11 +148,12 @@ function volumeSize(
       `unknown node type ${nodeType}: add it to the chart value nodeTypes, or use one of ${known}`,
     );
   }
-  const { wantedStorageBytes, storageFits } = planMemory(
-    parseQuantity(tables.nodeTypes[nodeType].memory) ?? 0,
-    parseQuantity(current) ?? 0,
-  );
-  return storageFits ? undefined : `${Math.ceil(wantedStorageBytes / GIB)}Gi`;
+  const currentBytes = parseQuantity(current) ?? 0;
+  const limitBytes = parseQuantity(tables.nodeTypes[nodeType].memory) ?? 0;
+  const { wantedStorageBytes } = planMemory(limitBytes, currentBytes);
+  return currentBytes >= wantedStorageBytes
+    ? undefined
+    : `${Math.ceil(wantedStorageBytes / GIB)}Gi`;
 }
 
 async function restoreFields(

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Access, Report, Task } from '#protocol/backup/task.ts';
 import { sharedFiles, writeFile } from '#local/files.ts';
+import { taskEnvironment } from '#control/resources/backup-job.ts';
 import { BACKUP_MAIN, EXIT_WITH_PARENT } from '#local/programs.ts';
 import { grantAccess, type ResolvedLocation } from './location.ts';
 
@@ -39,10 +40,11 @@ export async function runJob<T extends Report['type']>(
   };
   try {
     const taskFile = join(folder, 'task.json');
-    writeFile(taskFile, JSON.stringify(build(open)), 0o600);
+    const task = build(open);
+    writeFile(taskFile, JSON.stringify(task), 0o600);
     // The job gets its own process group, so that Ctrl-C is not mistaken for a failure of the job.
     const child = spawn(process.execPath, ['--import', EXIT_WITH_PARENT, BACKUP_MAIN, taskFile], {
-      env,
+      env: { ...env, ...taskEnvironment(task) },
       signal,
       detached: true,
       stdio: ['pipe', 'pipe', 'inherit'],

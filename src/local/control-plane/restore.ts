@@ -10,7 +10,7 @@ import { archiveLocationOf } from '#local/backups/location.ts';
 import type { ScratchFolder } from '#local/backups/scratch-folder.ts';
 import type { ClusterDefinition } from '#local/definition.ts';
 import { newShardsOf } from '#local/member-access.ts';
-import { keyMemoryBytes } from '#local/member-arguments.ts';
+import { keyMemoryBytes, replayLimitBytes } from '#local/member-arguments.ts';
 import { requiredEndOf, planStartMs } from '#control/snapshot/recovery-jobs.ts';
 import { recoveryPointOf } from '#control/topology/archive-status.ts';
 import { recoveryTarget } from '#control/topology/archiving.ts';
@@ -91,9 +91,10 @@ export async function prepareRestore(
 /** Builds a backup of the past state that `restoreFrom` selects. Resolves to null if it selects none. */
 async function replayArchive(
   context: PlaneContext,
-  { name, namespace, spec }: ClusterDefinition,
+  definition: ClusterDefinition,
   { signal, scratch, onReplay }: RestoreRun,
 ): Promise<Backup | null> {
+  const { name, namespace, spec } = definition;
   if (spec.restoreFrom === undefined) return null;
   const target = recoveryTarget(spec.restoreFrom);
   if (target === null) return null;
@@ -118,7 +119,7 @@ async function replayArchive(
     ...requiredEndOf(target, clusterId === currentId ? (original ?? null) : null, requestedAt),
     target,
     backup: name,
-    memoryBytes: 0,
+    memoryBytes: replayLimitBytes(definition),
   } as const;
   const replayed = await runStoreJob(
     context,

@@ -14,6 +14,7 @@ import { backupName } from '#control/snapshot/task.ts';
 import { recoveryTarget } from '#control/topology/archiving.ts';
 import type { JobResult, OpenLocation } from '#local/backups/backup-job.ts';
 import type { BackupSource } from '#local/member-access.ts';
+import { maxDataBytesLike } from '#protocol/config/address-unit.ts';
 import type { Report, Task } from '#protocol/backup/task.ts';
 import { type PlaneContext, runStoreJob } from './context.ts';
 import { timestamp } from './file-store.ts';
@@ -107,7 +108,7 @@ export class LocalSnapshotJob {
       ...this.#source,
       ...('from' in task && { from: open(source, 'SOURCE_') }),
       ...('backup' in task && { backup: this.#backupName }),
-      ...('memoryBytes' in task && { memoryBytes: 0 }),
+      ...('memoryBytes' in task && { memoryBytes: this.#replayLimitBytes }),
     } as Task;
   }
 
@@ -127,6 +128,12 @@ export class LocalSnapshotJob {
       backups: hasLocation(spec.backups) ? spec.backups : backups,
       source,
     };
+  }
+
+  /** Only the address unit of the cluster's members limits a replay. */
+  get #replayLimitBytes(): number {
+    const cluster = this.#context.store.find('MemoryCluster', this.#snapshot.spec.clusterName);
+    return maxDataBytesLike(cluster?.status?.effective?.maxmemoryBytes ?? 0);
   }
 
   /** A stored Snapshot must not find the retained backup of a predecessor. One from a manifest must find its own. */

@@ -25,7 +25,7 @@ import { clusterFiles } from '#local/files.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
 import { selfContained } from '#local/manifest/problems.ts';
 import { newShardsOf, sourceOf } from '#local/member-access.ts';
-import { keyMemoryBytes } from '#local/member-arguments.ts';
+import { keyMemoryBytes, replayLimitBytes } from '#local/member-arguments.ts';
 import { readBasePort, RUN_OPTIONS } from '#cli/commands/local.ts';
 import type { LocalRun } from '#cli/run-local.ts';
 
@@ -126,7 +126,8 @@ async function replayAndStart(
   const scratch = new ScratchFolder(cluster.directory);
   const backup = await exitingOnInterrupt(async () => {
     const access = scratch.open(archive.from);
-    const task = { task: 'replay', backup: cluster.definition.name, memoryBytes: 0 } as const;
+    const memoryBytes = replayLimitBytes(cluster.definition);
+    const task = { task: 'replay', backup: cluster.definition.name, memoryBytes } as const;
     const { object: manifest } = await runTask({ ...task, ...access, ...archive }, 'backup');
     await check(cluster, { ...access, manifest });
     return { ...access, manifest };

@@ -28,6 +28,7 @@ import type { PlannedShard } from '#control/topology/shards.ts';
 import { windowFor, windowMinutes } from '#control/topology/windows.ts';
 import { decideZoneSpread, usableZones } from '#control/topology/zones.ts';
 import type { ZoneSpread } from '#control/topology/zones.ts';
+import { hasWideUnits, narrowsUnit } from './address-units.ts';
 import { scheduleError } from './backups/schedule.ts';
 import { type GroupValues, resolveGroups } from './groups/resolve.ts';
 import { setsOf } from './membership/member-list.ts';
@@ -291,7 +292,8 @@ function evaluateResources(
 
 /**
  * Returns why the memory limit cannot be lowered, or '' if it can. A lower limit that was accepted once stays accepted.
- * With an `allkeys-*` policy, memory is always full and a lower limit is a request to evict keys.
+ * With an `allkeys-*` policy, memory is always full and a lower limit is a request to evict keys. A member loads all
+ * keys before it evicts any, so this exception does not extend to a narrower address unit.
  */
 function whyMemoryCannotShrink(
   observed: Observed,
@@ -301,8 +303,12 @@ function whyMemoryCannotShrink(
   spec: MemoryClusterSpec,
 ): string {
   if (bytesOf(limits.memory) >= bytesOf(before)) return '';
+  const [is, was] = [limits.memory, before].map(
+    (limit) =>
+      planMemory(bytesOf(limit), smallestStorageBytes(spec), hasWideUnits(observed)).maxmemoryBytes,
+  );
   const policy = spec.parameters['maxmemory-policy'] ?? '';
-  if (policy.startsWith('allkeys-')) return '';
+  if (policy.startsWith('allkeys-') && !narrowsUnit(observed, is)) return '';
   const stays = `limits.memory stays ${before}, not ${limits.memory}`;
   const statuses = [...observed.members.values()].flatMap(({ status }) => status ?? []);
   const unmeasured = [...observed.records.keys()].filter(
@@ -315,9 +321,6 @@ function whyMemoryCannotShrink(
   );
   if (unmeasured.length > 0)
     return `${stays}: the data size of shard ${truncatedList(unmeasured)} is currently unknown`;
-  const [is, was] = [limits.memory, before].map(
-    (limit) => planMemory(bytesOf(limit), smallestStorageBytes(spec)).maxmemoryBytes,
-  );
   if (is >= was) return '';
   const why = whyTooSmall(statuses, is);
   return why === '' ? '' : `${stays}: ${why}`;

@@ -17,6 +17,7 @@ import { departedMembers } from '#control/topology/shard.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import { type SlotOwnership, slotOwnership } from '#control/status/facts.ts';
 import { accept } from './accept.ts';
+import { hasWideUnits } from './address-units.ts';
 import type { DesiredState } from './accept.ts';
 import { type ArchiveWait, isWaiting, migrationPause, suspensionWait } from './archive/waits.ts';
 import { planRestoration } from './backups/restore.ts';
@@ -153,14 +154,15 @@ export function reshardingOf(
  * happen.
  */
 function memoryFor(
-  { previous }: Observed,
+  observed: Observed,
   limitBytes: number,
   storageBytes: number,
   claims: readonly (KubeObject | undefined)[],
 ): MemoryPlan {
-  const wanted = planMemory(limitBytes, storageBytes);
-  if ((previous?.effective?.maxmemoryBytes ?? 0) >= wanted.maxmemoryBytes) return wanted;
-  return planMemory(limitBytes, Math.min(storageBytes, ...claims.flatMap(capacityOf)));
+  const isWide = hasWideUnits(observed);
+  const wanted = planMemory(limitBytes, storageBytes, isWide);
+  if ((observed.previous?.effective?.maxmemoryBytes ?? 0) >= wanted.maxmemoryBytes) return wanted;
+  return planMemory(limitBytes, Math.min(storageBytes, ...claims.flatMap(capacityOf)), isWide);
 }
 
 /** Returns the actual capacity of a claim's volume, or an empty list if there is no volume yet. */

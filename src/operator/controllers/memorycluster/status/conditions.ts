@@ -205,18 +205,19 @@ function storage({ view }: Findings): ClusterIntent {
     const message = `the disk is full on ${truncatedList(full.map(({ name }) => name))}`;
     return { type, status: 'False', reason: 'DiskFull', message };
   }
-  if (view.memory.storageFits) {
-    return {
-      type,
-      status: 'True',
-      reason: 'Fits',
-      message: 'the volumes are large enough for the memory limit',
-    };
-  }
   const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)}Mi`;
+  const { storageFits, maxmemoryBytes, wantedMaxmemoryBytes, wantedStorageBytes } = view.memory;
+  if (storageFits) {
+    const message =
+      maxmemoryBytes === wantedMaxmemoryBytes
+        ? 'the volumes are large enough for the memory limit'
+        : `the volumes are large enough for a maxmemory of ${mib(maxmemoryBytes)}; ` +
+          `volumes of ${mib(wantedStorageBytes)} would raise it to ${mib(wantedMaxmemoryBytes)}`;
+    return { type, status: 'True', reason: 'Fits', message };
+  }
   const message =
-    `the memory limit requires volumes of ${mib(view.memory.wantedStorageBytes)}; ` +
-    `maxmemory is capped at ${mib(view.memory.maxmemoryBytes)} until they are that large ` +
+    `the memory limit requires volumes of ${mib(wantedStorageBytes)}; ` +
+    `maxmemory is capped at ${mib(maxmemoryBytes)} until they are that large ` +
     '(storage.size and, if set, transactionLog.storage.size)';
   return { type, status: 'False', reason: 'TooSmall', message };
 }

@@ -330,6 +330,7 @@ function unformed(member: Member): MemberStatus {
     newestEngineVersion: NEWEST_ENGINE_VERSION,
     formed: false,
     hasFeed: true,
+    addressUnit: 8,
     disk: { everFormed: false, healthy: true, freeBytes: 1e9, totalBytes: 2e9 },
     role: 'unformed',
     ready: false,

@@ -1,0 +1,20 @@
+import { expect, test } from 'vitest';
+import { ADDRESS_UNITS } from '#protocol/config/address-unit.ts';
+import { memoryFor } from './fit.ts';
+import { GROUP_SLOTS, type Manifest } from './manifest.ts';
+
+const GIB = 2 ** 30;
+
+/** Returns the GiB that one shard needs with each unit for a backup whose shards had these sizes. */
+function mergedGib(...shardGib: number[]): number[] {
+  const parts = shardGib.map((gib) => ({ memoryBytes: gib * GIB }));
+  const groupBytes = Array.from({ length: 16_384 / GROUP_SLOTS }, () => 1);
+  const manifest = { parts, groupBytes } as unknown as Manifest;
+  return ADDRESS_UNITS.map((unit) => Math.round(memoryFor(manifest, [[0, 16_383]], unit) / GIB));
+}
+
+test('the estimate grows if the new members have a wider address unit than the source needed', () => {
+  expect(mergedGib(25, 25, 25, 25)).toEqual([100, 122, 155]);
+  expect(mergedGib(50, 50)).toEqual([100, 100, 127]);
+  expect(mergedGib(100)).toEqual([100, 100, 100]);
+});
