@@ -6,6 +6,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { addressUnits } from './groups/address-units.ts';
 import { archive } from './groups/archive.ts';
 import { backups } from './groups/backups.ts';
 import { blocking } from './groups/blocking.ts';
@@ -21,6 +22,7 @@ import { idle } from './groups/idle.ts';
 import { ioThreadsGroup } from './groups/io-threads.ts';
 import { json } from './groups/json.ts';
 import { large } from './groups/large.ts';
+import { largeShard } from './groups/large-shard.ts';
 import { loginStorms } from './groups/login-storms.ts';
 import { memory } from './groups/memory.ts';
 import { migration } from './groups/migration.ts';
@@ -59,6 +61,8 @@ const GROUPS: readonly Group[] = [
   scaling,
   stalls,
   large,
+  largeShard,
+  addressUnits,
   snapshots,
   returning,
   backups,

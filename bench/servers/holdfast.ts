@@ -32,6 +32,8 @@ export interface HoldfastOptions {
   readonly tls?: boolean;
   /** Keeps the default memory and storage, and the limits that derive from them. */
   readonly hasDefaultSize?: true;
+  /** The memory limit in the manifest, which decides the address unit. Nothing enforces it. */
+  readonly memory?: string;
   /** Switches point-in-time recovery on. The server's processes then include the archiver. */
   readonly isArchived?: true;
   readonly isStandalone?: true;
@@ -48,7 +50,7 @@ export interface HoldfastOptions {
 }
 
 const MEMORY = '16Gi';
-const STORAGE = '100Gi';
+const STORAGE = '400Gi';
 const SHARD = '0001';
 /**
  * Lets each member's inspector choose a free port, because all members run on one machine. Node reads this variable.
@@ -155,6 +157,7 @@ export function benchDefinition({
   durability,
   tls = false,
   hasDefaultSize,
+  memory = MEMORY,
   isArchived,
   isStandalone,
   followedPort,
@@ -168,7 +171,7 @@ export function benchDefinition({
       durability,
       numReplicasPerShard: voters === 1 || withoutReplica === true ? 0 : 1,
       ...(!hasDefaultSize && {
-        resources: { limits: { memory: MEMORY } },
+        resources: { limits: { memory } },
         storage: { size: STORAGE },
       }),
       ...(isStandalone && { clusterMode: false }),

@@ -34,3 +34,10 @@ export async function integer(endpoint: Endpoint, command: readonly string[]): P
   if (!reply.startsWith(':')) throw new Error(`${command.join(' ')}: ${reply.trim()}`);
   return Number(reply.slice(1));
 }
+
+/** Returns a numeric field of INFO. */
+export async function infoNumber(endpoint: Endpoint, field: string): Promise<number> {
+  const value = new RegExp(`^${field}:(\\d+)`, 'm').exec(await request(endpoint, ['INFO']))?.[1];
+  if (value === undefined) throw new Error(`INFO has no field ${field}`);
+  return Number(value);
+}
