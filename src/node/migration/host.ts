@@ -44,6 +44,8 @@ export interface MigrationHost {
   readonly newestBatch: number;
   readonly committedBatch: number;
   readonly shardTimeMs: number;
+  /** The number of client commands so far. */
+  readonly commandCount: number;
   /** The size at which this member splits effects into several log entries. */
   readonly maxEntryBytes: number;
   /** Returns true if this member has applied all committed entries and no other member can be the leader. */

@@ -13,7 +13,7 @@ import { encodeMigrationEntry, type Span } from '#protocol/slots/entries.ts';
 import { decodeFrame } from './frames.ts';
 import type { MigrationHost } from './host.ts';
 import type { ExportRecord } from '#protocol/slots/ledger.ts';
-import { SlotExport, type ExportSlice } from './slot-export.ts';
+import { ExportState, SlotExport, type ExportSlice } from './slot-export.ts';
 import { SlotImports } from './slot-imports.ts';
 import { RETRANSMIT_MS } from './timing.ts';
 
@@ -53,6 +53,7 @@ export class Migrations {
   readonly #slotImports: SlotImports;
   #goal: readonly Goal[] = [];
   #slotExport: SlotExport | null = null;
+  #exportState = new ExportState();
   readonly #deliveries = new Map<number, DecisionDelivery>();
   #released: ReleasedSpan[] = [];
   #failure: { readonly reason: string; readonly atMs: number } | null = null;
@@ -74,6 +75,7 @@ export class Migrations {
   forget(): void {
     this.#goal = [];
     this.#slotExport = null;
+    this.#exportState = new ExportState();
     this.#deliveries.clear();
     this.#released = [];
     this.#slotImports.forget();
@@ -279,9 +281,10 @@ export class Migrations {
     const order = this.#nextSlice();
     if (order === null) {
       this.#goal = [];
+      this.#exportState = new ExportState();
       return;
     }
-    this.#slotExport = new SlotExport(this.#host, order, nowMs);
+    this.#slotExport = new SlotExport(this.#host, order, nowMs, this.#exportState);
     this.#host.wake();
   }
 

@@ -62,6 +62,13 @@ export interface ExportSlice extends Span {
   readonly to: string;
 }
 
+/** The state that the slices of one migration share. */
+export class ExportState {
+  readonly throttle = new Throttle();
+  /** The memory of loads. It is reused, because large discarded buffers cause full garbage collections. */
+  readonly loadBuffers: Uint8Array[] = [];
+}
+
 export class SlotExport {
   readonly slice: ExportSlice;
   readonly number: number;
@@ -78,8 +85,7 @@ export class SlotExport {
   #copy: Copy | null = null;
   #isCopied = false;
   readonly #out = new ByteWriter();
-  /** The memory of the last load. It is reused, because large discarded buffers cause full garbage collections. */
-  #loadBytes: Uint8Array | null = null;
+  readonly #loadBuffers: Uint8Array[];
   /** The offset up to which the open batch's effects have been passed to the copy. */
   #passed = 0;
   /** Pieces that the target has not committed yet. The first {@link #sent} of them have been sent. */
@@ -87,7 +93,7 @@ export class SlotExport {
   #sent = 0;
   #waitingBytes = 0;
   #nextPiece = 1;
-  readonly #throttle = new Throttle();
+  readonly #throttle: Throttle;
   #sentMs = Number.NEGATIVE_INFINITY;
   /** The time of the last acknowledgment, or at which the first piece in flight was sent. */
   #takenMs = 0;
@@ -98,8 +104,16 @@ export class SlotExport {
   #isPrepared = false;
   #targetFormatLevel = 0;
 
-  constructor(host: MigrationHost, slice: ExportSlice, nowMs: number) {
+  constructor(
+    host: MigrationHost,
+    slice: ExportSlice,
+    nowMs: number,
+    shared: ExportState = new ExportState(),
+  ) {
     this.#host = host;
+    this.#throttle = shared.throttle;
+    this.#loadBuffers = shared.loadBuffers;
+    this.#throttle.begin();
     this.slice = slice;
     this.number = host.ledger.nextNumber;
     this.#receivedMs = nowMs;
@@ -217,11 +231,13 @@ export class SlotExport {
     const copy = this.#copy;
     if (copy === null || this.#isCopied || this.#waitingBytes > WINDOW_BYTES) return;
     // Skip the throttle while writes are held.
-    if (!this.holds && !this.#throttle.allows(nowMs)) return;
+    if (!this.holds && !this.#throttle.allows(nowMs, this.#host.commandCount)) return;
     this.#isCopied = copy.step(LOAD_BYTES);
     this.#cut();
     this.#throttle.copied(this.#pieces.at(-1)?.piece ?? 0, nowMs);
     if (copy.needsWritePause && !this.holds) this.#hold(nowMs);
+    // The throttle may allow another load.
+    this.#host.wake();
   }
 
   /** Splits the output into pieces and tags them with the newest batch that they may depend on. */
@@ -243,8 +259,13 @@ export class SlotExport {
   /** Returns a copy of a piece that stays valid while the piece is in {@link #pieces}. */
   #retain(piece: Uint8Array): Uint8Array {
     if (piece.length < LOAD_BYTES) return piece.slice();
-    const load = (this.#loadBytes ??= new Uint8Array(MAX_PIECE_BYTES));
-    if (this.#pieces.some(({ bytes }) => bytes.buffer === load.buffer)) return piece.slice();
+    const buffers = this.#loadBuffers;
+    const isFree = ({ buffer }: Uint8Array): boolean =>
+      !this.#pieces.some(({ bytes }) => bytes.buffer === buffer);
+    if (!buffers.some(isFree) && buffers.length < WINDOW_BYTES / LOAD_BYTES)
+      buffers.push(new Uint8Array(MAX_PIECE_BYTES));
+    const load = buffers.find(isFree);
+    if (load === undefined) return piece.slice();
     load.set(piece);
     return load.subarray(0, piece.length);
   }

@@ -50,6 +50,7 @@ export function testHost(isSure: boolean, digesting: Digesting = { step: () => t
       startDigestPass: digestAhead,
     },
     appliedIndex: 1,
+    commandCount: 0,
     newestBatch: 0,
     committedBatch: 0,
     shardTimeMs: 0,

@@ -45,6 +45,7 @@ interface MigratingMember
     | 'maxmemoryBytes'
     | 'migrationWaiters'
     | 'search'
+    | 'statistics'
     | 'newestBatch'
   >;
 }
@@ -136,6 +137,10 @@ export class SlotMigration implements MigrationHost {
 
   get shardTimeMs(): number {
     return this.#member.shardTimeMs();
+  }
+
+  get commandCount(): number {
+    return this.#member.host.statistics.processed;
   }
 
   get mayBegin(): boolean {
