@@ -35,7 +35,6 @@ mkdirSync(location);
 const access: Access = { store: { kind: 'folder', path: location }, encryptionKeyFile: '' };
 afterAll(() => rmSync(folder, { recursive: true }));
 
-// A replica writes its own snapshot file. Log members fetch theirs later, and the backup job would wait for that.
 const cluster = clusterForTests(`
 apiVersion: holdfast.dev/v1alpha1
 kind: MemoryCluster

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { SimulatedDisk, systemError } from '#node/log/testing/simulated-disk.ts';
 import type { SnapshotSink } from '#node/shard/ports.ts';
@@ -74,6 +74,47 @@ async function slicesOf(
     slices.push(slice.slice());
   return Buffer.concat(slices);
 }
+
+test('read uses the frames that readAhead has loaded, and verifies them', async () => {
+  const disk = new SimulatedDisk();
+  const snapshots = open(disk);
+  const bytes = content(7, 20 * FRAME_CONTENT_BYTES + 77);
+  await put(snapshots, 5, bytes);
+  disk.bytes(pathOf(5))[frameAt(20) + 50] ^= 1;
+  const blockingReads = vi.spyOn(disk, 'read');
+  const readAt = async (offset: number): Promise<Uint8Array> => {
+    while (!snapshots.readAhead(5, offset, 100_000)) await settle();
+    return snapshots.read(5, offset, 100_000);
+  };
+  expect(snapshots.readAhead(5, 0, 100_000)).toBe(false);
+  for (let offset = 0; offset < 1_300_000; offset += 100_000) {
+    expect(Buffer.compare(await readAt(offset), bytes.subarray(offset, offset + 100_000))).toBe(0);
+  }
+  expect(blockingReads.mock.calls.filter((call) => call[3] === FRAME_BYTES)).toEqual([]);
+  expect(snapshots.hasFoundDamage).toBe(false);
+  await expect(readAt(1_300_000)).rejects.toMatchObject({ code: 'SNAPSHOT_DAMAGED' });
+  expect(open(disk).hasFoundDamage).toBe(true);
+});
+
+test('the written part of an unfinished file can be read, and its end only once it is published', async () => {
+  const snapshots = open(new SimulatedDisk());
+  const runBytes = 16 * FRAME_CONTENT_BYTES;
+  const bytes = content(7, runBytes + 77);
+  const sink = snapshots.create(5, 1);
+  sink.write(bytes);
+  expect(await snapshots.untilWritten(5, runBytes, 60_000)).toBe(true);
+  expect(Buffer.compare(await slicesOf(snapshots, 5, 9, 200_000), bytes.subarray(9, 200_009))).toBe(
+    0,
+  );
+  expect(await snapshots.untilWritten(5, runBytes + 1, 1)).toBe(false);
+  const written = snapshots.untilWritten(5, 2 * runBytes, 60_000);
+  sink.publish(() => undefined);
+  expect(await written).toBe(true);
+  expect(snapshots.files).toHaveLength(1);
+  expect(
+    Buffer.compare(await slicesOf(snapshots, 5, runBytes, 1e6), bytes.subarray(runBytes)),
+  ).toBe(0);
+});
 
 test('readInSlices returns the same bytes as read, and never damaged ones', async () => {
   const disk = new SimulatedDisk();
