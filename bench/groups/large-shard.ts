@@ -113,7 +113,7 @@ function adminOf({ cluster }: HoldfastServer) {
 async function takeSnapshot(server: HoldfastServer): Promise<string> {
   const admin = adminOf(server);
   const { index } = await admin.checkpoint();
-  const find = async () => (await admin.snapshots(index)).find((file) => file.index >= index);
+  const find = async () => (await admin.snapshots(index)).files.find((file) => file.index >= index);
   await until(async () => (await find()) !== undefined, 'a snapshot', POLL_MS);
   return `file of ${mebibytes((await find())?.sizeBytes ?? 0)}`;
 }
