@@ -13,7 +13,7 @@ function runningFile(bytes: Uint8Array, publishedTerm: number | null = 1): Sourc
     publishedTerm === null ? [] : [{ index: 5, term: publishedTerm, sizeBytes: bytes.length }];
   const client: SourceFile['client'] = {
     snapshots: () => Promise.resolve({ files }),
-    snapshotPiece: (_, offset, maxBytes, into = null) => {
+    snapshotPiece: (_, offset, maxBytes, into) => {
       if (++requests % 3 === 0) return Promise.reject(new NodeClientError('SnapshotPending', ''));
       const piece = bytes.subarray(offset, offset + maxBytes);
       into?.set(piece);

@@ -80,13 +80,13 @@ export class ReadAhead {
     if (this.#runs.length >= MAX_RUNS) this.#drop(this.#runs[0]);
     const run: Run = { path, number, buffer: this.#buffers.take(), loadedBytes: null };
     this.#runs.push(run);
-    void this.#read(run)
-      .catch(() => 0)
-      .then((count) => {
-        run.loadedBytes = count;
-        this.#onLoaded();
-      });
+    void this.#load(run);
     return run;
+  }
+
+  async #load(run: Run): Promise<void> {
+    run.loadedBytes = await this.#read(run).catch(() => 0);
+    this.#onLoaded();
   }
 
   async #read({ path, number, buffer }: Run): Promise<number> {
