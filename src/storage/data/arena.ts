@@ -104,6 +104,8 @@ export class Arena {
   readonly floats: readonly Float64Array[];
   readonly views: readonly DataView[];
 
+  /** The number of chunks that the arena can address. */
+  readonly chunkCount: number;
   /** {@link isSparse} also reports slabs and chunks that are nearly full, which moves more blocks for less gain. */
   isThorough = false;
   readonly #chunks: ArenaChunks;
@@ -122,6 +124,7 @@ export class Arena {
    */
   constructor(firstChunk = 1, endChunk = MAX_CHUNKS, startsSmall = false) {
     this.#chunks = new ArenaChunks(firstChunk, endChunk, startsSmall);
+    this.chunkCount = endChunk - firstChunk;
     this.bytes = this.#chunks.bytes;
     this.words = this.#chunks.words;
     this.floats = this.#chunks.floats;

@@ -302,8 +302,7 @@ export class KeyspaceCore {
     const { memory } = this.store;
     const isFarOver = memory.usedBytes > limitBytes * FAR_OVER;
     const maxKeys = isFarOver ? MAX_EVICTED_FAR_OVER : MAX_EVICTED;
-    // At the key limit, one key must leave even if memory is free.
-    const targetBytes = memory.hasMaxKeys ? Math.min(limitBytes, memory.usedBytes - 1) : limitBytes;
+    const targetBytes = memory.evictionTarget(limitBytes);
     return this.evictSlice(targetBytes, maxKeys) && memory.canAllocateAfterEviction(limitBytes);
   }
 

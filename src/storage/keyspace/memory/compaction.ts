@@ -17,6 +17,8 @@ import { MAX_RESIDENT_RATIO } from './memory-use.ts';
 /** The ratios of wasted to used memory at which compaction starts and stops. */
 const STARTS_ABOVE = 0.3;
 const STOPS_BELOW = 0.15;
+/** Replaces both ratios when addresses are short, because a replica cannot refuse what its primary has accepted. */
+const CROWDED_RATIO = 0.02;
 /** Less waste than this is ignored: the slabs of rarely used size classes account for it. */
 const MIN_WASTE_BYTES = 32 * 1024 * 1024;
 /** Each of the three kinds of slabs can leave a chunk almost empty. Evicting keys would not return that memory. */
@@ -113,7 +115,7 @@ export class Compaction {
     if (!this.active && !this.#startIfNeeded()) return false;
     const { isUrgent } = this;
     this.#wasUrgent &&= isUrgent;
-    this.#store.arena.isThorough = isUrgent || this.#wasteStuck > 0;
+    this.#store.arena.isThorough = isUrgent || this.#wasteStuck > 0 || this.#store.memory.isCrowded;
     const hasGrown = this.#store.arena.reservedBytes > this.#postponedAtBytes;
     if (this.#postponedSlices > 0 && !hasGrown && !isUrgent) return true;
     this.#store.forget();
@@ -144,17 +146,23 @@ export class Compaction {
     return arena.residentBytes - arena.usedBytes;
   }
 
+  /** True if the waste is negligible, or below `ratio` times the used memory. */
+  #isWasteBelow(ratio: number): boolean {
+    const { arena, memory } = this.#store;
+    const allowedBytes = arena.usedBytes * (memory.isCrowded ? CROWDED_RATIO : ratio);
+    return this.#waste < Math.max(MIN_WASTE_BYTES, allowedBytes);
+  }
+
   #startIfNeeded(): boolean {
     const waste = this.#waste;
-    const { usedBytes } = this.#store.arena;
-    if (waste < MIN_WASTE_BYTES || waste < usedBytes * STOPS_BELOW) {
+    if (this.#isWasteBelow(STOPS_BELOW)) {
       this.#wasteGivenUp = 0;
       return false;
     }
     const isTooEarly = this.#wasteGivenUp > 0 && waste < this.#wasteGivenUp + RETRY_AFTER_BYTES;
     const pauseSlices = this.#isStranded ? STUCK_SLICES : BLOCKED_SLICES;
     const isDue = this.#excessBytes > 0 && ++this.#idleSlices >= pauseSlices;
-    if ((isTooEarly || waste < usedBytes * STARTS_ABOVE) && !isDue && !this.isUrgent) return false;
+    if ((isTooEarly || this.#isWasteBelow(STARTS_ABOVE)) && !isDue && !this.isUrgent) return false;
     this.active = true;
     this.#idleSlices = 0;
     this.#wasUrgent = true;
@@ -239,12 +247,11 @@ export class Compaction {
   #endRound(): void {
     this.#store.arena.releaseSpare();
     const waste = this.#waste;
-    const { usedBytes } = this.#store.arena;
     const hasProgress = waste < this.#wasteAtStart * PROGRESS_RATIO;
     this.#roundsWithoutProgress = hasProgress ? 0 : this.#roundsWithoutProgress + 1;
     this.#wasUrgent ||= hasProgress;
     const isStalled = this.#roundsWithoutProgress >= MAX_ROUNDS_WITHOUT_PROGRESS;
-    if (waste < usedBytes * STOPS_BELOW || waste < MIN_WASTE_BYTES || isStalled) {
+    if (this.#isWasteBelow(STOPS_BELOW) || isStalled) {
       this.active = false;
       this.#wasteGivenUp = isStalled ? waste : 0;
       if (!isStalled || !this.#wasUrgent) return;

@@ -70,3 +70,30 @@ test('compaction moves one large value in each slice, and returns the memory', (
   for (let name = 3; name < 24; name += 4) set(expected, name, value.fill(name, -100));
   expect(keyspace.digest()).toBe(expected.digest());
 });
+
+test('a cache evicts keys if fragmentation uses up the addresses before maxmemory', () => {
+  const arena = new Arena(MAX_CHUNKS - 288 - 6);
+  const keyspace = new Keyspace({ hashSeed: [1, 2], arena });
+  keyspace.recording = false;
+  keyspace.eviction.rules = { policy: 'allkeys-lru', samples: 5, logFactor: 10, decayMinutes: 1 };
+  // Four of these fill only 13 MiB of a chunk.
+  const value = new Uint8Array(3 * MIB);
+  const chunksLeft = Array.from({ length: 60 }, (_, name) => {
+    expect(keyspace.isWithin(Infinity) || keyspace.evictFor(Infinity)).toBe(true);
+    set(keyspace, name, value);
+    return arena.chunksLeft;
+  });
+  expect(keyspace.statistics.evicted).toBeGreaterThan(20);
+  expect(chunksLeft[59]).toBe(chunksLeft[40]);
+});
+
+test('compaction tolerates less unused memory when addresses are short', () => {
+  const compactsWith = (chunks: number): boolean => {
+    const arena = new Arena(MAX_CHUNKS - chunks);
+    const keyspace = replicaWith(7 * GIB, arena);
+    const blocks = Array.from({ length: 200 }, () => arena.alloc(MIB));
+    for (const block of blocks.filter((_, i) => i % 5 === 0)) arena.free(block);
+    return keyspace.compactSlice(1);
+  };
+  expect([1000, 300].map(compactsWith)).toEqual([false, true]);
+});

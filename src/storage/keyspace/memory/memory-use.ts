@@ -5,6 +5,7 @@
  * snapshot in progress needs it, and background freeing (lazy-free.ts) has reached it. The size of a large collection
  * is estimated.
  */
+import { CHUNK_BYTES } from '#storage/data/arena-chunks.ts';
 import type { Arena } from '#storage/data/arena.ts';
 import { TYPE_STRING } from '#storage/keyspace/record.ts';
 import type { Records } from '#storage/keyspace/records.ts';
@@ -26,6 +27,10 @@ const DEAD_BYTES = 16 * 1024 * 1024;
  * replica's fragmentation differs from its primary's.
  */
 const SPARE_CHUNKS = 288;
+/** A shard that evicts may use this many of the spare chunks. See {@link MemoryUse.evictionTarget}. */
+const EVICTING_CHUNKS = 96;
+/** Compaction works harder from this many chunks before the spare ones. */
+const CROWDED_CHUNKS = 64;
 /** Key counts are signed 32-bit integers. The rest of their range is for the command that crosses this limit. */
 export const MAX_KEYS = 2 ** 30;
 
@@ -86,8 +91,25 @@ export class MemoryUse {
     return Math.floor((this.#store.arena.usedBytes - this.deadBytes) * (count / this.#keyCount));
   }
 
-  /** True if the shard accepts no more keys. */
-  get hasMaxKeys(): boolean {
+  /** True if the arena is about to run out of addresses. */
+  get isCrowded(): boolean {
+    return this.#store.arena.chunksLeft < SPARE_CHUNKS + CROWDED_CHUNKS;
+  }
+
+  /**
+   * Returns the usage to which eviction must shrink the keyspace. Near the largest `maxmemory` of an address unit,
+   * fragmentation uses up the addresses first. Evicting keys returns no chunk, but it frees blocks for new values. The
+   * target therefore falls with each spare chunk in use, until the free blocks suffice and the arena stops growing.
+   */
+  evictionTarget(limitBytes: number): number {
+    const { chunksLeft, chunkCount } = this.#store.arena;
+    const targetBytes = this.#hasMaxKeys ? Math.min(limitBytes, this.usedBytes - 1) : limitBytes;
+    if (chunksLeft >= SPARE_CHUNKS) return targetBytes;
+    const share = 1 - (SPARE_CHUNKS - chunksLeft) / (2 * EVICTING_CHUNKS);
+    return Math.min(targetBytes, (chunkCount - SPARE_CHUNKS) * CHUNK_BYTES * Math.max(0.5, share));
+  }
+
+  get #hasMaxKeys(): boolean {
     return this.#keyCount >= MAX_KEYS;
   }
 
@@ -120,7 +142,7 @@ export class MemoryUse {
    * the limit, it returns false if the arena is running out of addresses or the shard has {@link MAX_KEYS} keys.
    */
   isWithin(limitBytes: number): boolean {
-    if (limitBytes < MIN_LIMIT_BYTES || this.hasMaxKeys) return false;
+    if (limitBytes < MIN_LIMIT_BYTES || this.#hasMaxKeys) return false;
     if (this.#store.arena.chunksLeft < SPARE_CHUNKS) {
       this.#store.lazyFree.freeSlice(MAX_FREED);
       if (this.#store.arena.chunksLeft < SPARE_CHUNKS) return false;
@@ -136,7 +158,7 @@ export class MemoryUse {
 
   /** True if a command may allocate after evicting keys. The evicted data may be held until its batch is committed. */
   canAllocateAfterEviction(limitBytes: number): boolean {
-    if (this.#store.arena.chunksLeft < SPARE_CHUNKS) return false;
+    if (this.#store.arena.chunksLeft < SPARE_CHUNKS - EVICTING_CHUNKS) return false;
     return this.heldBytes <= maxHeldBytes(limitBytes);
   }
 
