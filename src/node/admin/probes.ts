@@ -107,6 +107,11 @@ export class ProbeServer {
     return this.#listening.promise;
   }
 
+  /** Keeps /livez passing. Work that blocks the command thread for long must call it whenever it makes progress. */
+  beat(): void {
+    Atomics.add(this.#beat, 0, 1);
+  }
+
   /** Returns the longest timer delay on the command thread since the last call, in seconds. */
   takeLoopLagSeconds(): number {
     const lagSeconds = this.#lagMs / 1000;
@@ -136,7 +141,7 @@ export class ProbeServer {
   }
 
   #beatOnce(beatMs: number): void {
-    Atomics.add(this.#beat, 0, 1);
+    this.beat();
     const nowMs = performance.now();
     const lateMs = Math.max(0, nowMs - this.#expectedMs);
     this.#lagMs = Math.max(this.#lagMs, lateMs);

@@ -119,6 +119,7 @@ export class Node implements AdminNode {
     this.#storage = new Storage(options, ioPath, log, clock, {
       persisted: (seq) => this.member?.persisted(seq),
       loaded: () => this.member?.entriesLoaded(),
+      opening: () => this.#probes.beat(),
       failed: (error) => fatal(error, 'a write to the log failed'),
     });
     this.#identity = openIdentityOrDamage<BootstrapRecord, PeerHint>(options.dataDir);

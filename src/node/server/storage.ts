@@ -51,6 +51,8 @@ export interface StorageEvents {
   persisted(seq: number): void;
   /** See `Log.readIfLoaded` and `SnapshotOptions.onProgress`. */
   loaded(): void;
+  /** Opening has read more. It blocks the thread while it verifies the log, for minutes in a large shard. */
+  opening(): void;
   /** A write or sync failed; the process must end. */
   failed(error: Error): void;
 }
@@ -248,7 +250,14 @@ export class Storage {
 
   get #files(): LogFiles['files'] {
     this.#logFiles ??= logFilesOf(this.#ioPath, this.#options.dataDir, this.#logger);
-    return this.#logFiles.files;
+    const { files } = this.#logFiles;
+    return {
+      ...files,
+      read: (file, into, start, length, position) => {
+        if (this.#opened === null) this.#events.opening();
+        return files.read(file, into, start, length, position);
+      },
+    };
   }
 
   get #seedDirectory(): string {
