@@ -25,6 +25,7 @@ import { type ClusterCertificates, ensureCertificates } from './certificates.ts'
 import type { ClusterDefinition } from './definition.ts';
 import { type ClusterFiles, clusterFiles, writeFile } from './files.ts';
 import { type FollowEvent, Following } from './following/following.ts';
+import { loadingTimeMs } from './loading-time.ts';
 import { type BackupSource, sourceOf } from './member-access.ts';
 import { NOTHING_OBSERVED, memberListFor } from './member-list.ts';
 import { LOOPBACK, type MemberPorts } from './ports.ts';
@@ -63,7 +64,7 @@ export interface LocalClusterOptions {
   readonly freePortsFrom?: number;
   /** The ports of other clusters that run alongside this one, which this cluster avoids. */
   readonly beside?: readonly MemberPorts[];
-  /** How long members may take to become ready; default 60000. */
+  /** How long members may take to become ready, besides the time to load their data; default 60000. */
   readonly readyWithinMs?: number;
   /** Replaces the token issuer of the data folder, for tests that sign their own tokens. */
   readonly tokenTrust?: TokenTrust;
@@ -352,10 +353,13 @@ export class LocalCluster {
     return true;
   }
 
+  #readyWithinMs(): number {
+    return (this.#options.readyWithinMs ?? READY_WITHIN_MS) + loadingTimeMs(this.#files.root);
+  }
+
   /** Waits until the member responds and returns its memberId. */
   async #idOf(name: string): Promise<string> {
-    const { readyWithinMs = READY_WITHIN_MS } = this.#options;
-    const deadlineMs = performance.now() + readyWithinMs;
+    const deadlineMs = performance.now() + this.#readyWithinMs();
     for (;;) {
       try {
         return (await this.statusOf(name)).memberId;
@@ -443,7 +447,8 @@ export class LocalCluster {
    * being added or removed while all slots are served.
    */
   async ready(): Promise<void> {
-    const { readyWithinMs = READY_WITHIN_MS, onEvent } = this.#options;
+    const { onEvent } = this.#options;
+    const readyWithinMs = this.#readyWithinMs();
     let deadlineMs = performance.now() + readyWithinMs;
     for (;;) {
       const waiting = (await this.#reconcile()).missing.join('; ');
