@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { settingsBody } from './bodies.ts';
+import { peersBody, settingsBody } from './bodies.ts';
 
 const USER = {
   name: 'pod',
@@ -41,4 +41,10 @@ test('every wrong field is reported with its path', () => {
       'parameters must be an object of at most 100 strings',
     ],
   });
+});
+
+test('a list of peers may name all members of the largest cluster', () => {
+  const peer = { shard: '0001', kind: 'log', host: 'host', peerPort: 1, clientPort: 2 };
+  const members = Array.from({ length: 500 * 7 }, (_, at) => ({ ...peer, name: `member-${at}` }));
+  expect(peersBody({ members })).toHaveProperty('value.length', members.length);
 });

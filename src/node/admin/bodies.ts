@@ -16,7 +16,8 @@ type Fields = Record<string, unknown>;
 
 /** The maximum number of file bytes in one admin request or response. */
 const MAX_PIECE_BYTES = 4 * 1024 * 1024;
-const MAX_MEMBERS = 1024;
+/** A cluster has at most 500 shards of 7 members, and more while members are replaced. */
+const MAX_MEMBERS = 8192;
 const MAX_EXTERNAL_NAMES = 8;
 const MAX_USERS = 200;
 const MAX_PARAMETERS = 100;
