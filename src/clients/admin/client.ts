@@ -5,7 +5,7 @@
  * reconcile again.
  */
 import { Agent, type RequestOptions, request } from 'node:https';
-import { createSecureContext, type PeerCertificate } from 'node:tls';
+import { createSecureContext, type PeerCertificate, type SecureContext } from 'node:tls';
 import { decodePage, type Page } from '#storage/feed/page.ts';
 import type {
   DemoteRequest,
@@ -68,6 +68,9 @@ export interface NodeClientOptions {
   readonly slowDeadlineMs?: number;
 }
 
+/** Clients with the same `tls` object share a context, which holds the parsed certificates in native memory. */
+const contexts = new WeakMap<NodeClientOptions['tls'], SecureContext>();
+
 export class NodeClient {
   readonly host: string;
   readonly port: number;
@@ -89,13 +92,16 @@ export class NodeClient {
 
   #createAgent(): Agent {
     const { cert, key, ca } = this.#tls;
+    const secureContext =
+      contexts.get(this.#tls) ?? createSecureContext({ cert, key, ca, minVersion: 'TLSv1.3' });
+    contexts.set(this.#tls, secureContext);
     return new Agent({
       keepAlive: true,
       maxSockets: MAX_SOCKETS,
       // Node.js skips the identity check when it resumes a TLS session.
       maxCachedSessions: 0,
       // Without a shared context, every poll of an unreachable member would parse the certificates again.
-      secureContext: createSecureContext({ cert, key, ca, minVersion: 'TLSv1.3' }),
+      secureContext,
       checkServerIdentity: (_host, certificate) => this.#checkIdentity(certificate),
     });
   }
