@@ -19,6 +19,9 @@ import { keyOf } from './object.ts';
 import type { KubeObject } from './object.ts';
 import { backoffFor, isDenied, isExpired } from './reflector-errors.ts';
 
+/** Objects in one page of a list. A pod has about 10 KB, and all kinds are listed at once. */
+const PAGE = 100;
+
 /** Called when `object` is added, changed or removed. `before` is the previously cached version. */
 export type ChangeListener = (
   change: 'set' | 'removed',
@@ -176,27 +179,28 @@ export class Reflector {
 
   async #list(signal: AbortSignal): Promise<string> {
     const { client, kind, namespace, labelSelector, observer } = this.#options;
-    const { items, resourceVersion } = await client.list(
-      kind,
-      namespace,
-      labelSelector === undefined ? {} : { labelSelector },
-    );
-    if (signal.aborted) return resourceVersion;
-    this.#lastContactMs = performance.now();
-    observer.relisted(kind);
     const scope = namespace === '' ? '' : `${namespace}/`;
     const gone = new Set(this.cache.keys().filter((key) => key.startsWith(scope)));
-    let missed = 0;
-    for (const item of items) {
-      const key = keyOf(item);
-      gone.delete(key);
-      const before = this.cache.get(key);
-      if (before?.metadata.resourceVersion === item.metadata.resourceVersion) continue;
-      if (this.#synced) missed++;
-      this.#put(item);
+    // Only changed objects are kept until the last page, so a relist does not hold a second copy of the cache.
+    const changed: KubeObject[] = [];
+    let resourceVersion = '';
+    const selection = labelSelector === undefined ? {} : { labelSelector };
+    for await (const page of client.pages(kind, namespace, { ...selection, limit: PAGE })) {
+      if (signal.aborted) return '';
+      ({ resourceVersion } = page);
+      for (const item of page.items) {
+        const key = keyOf(item);
+        gone.delete(key);
+        const version = this.cache.get(key)?.metadata.resourceVersion;
+        if (version !== item.metadata.resourceVersion) changed.push(this.#reduce(item));
+      }
     }
+    this.#lastContactMs = performance.now();
+    observer.relisted(kind);
+    for (const object of changed) this.#put(object);
     for (const key of gone) this.#remove(key);
-    if (this.#synced && missed + gone.size > 0) observer.cacheMissed(kind, missed + gone.size);
+    const missed = changed.length + gone.size;
+    if (this.#synced && missed > 0) observer.cacheMissed(kind, missed);
     const isChange = !this.#synced || this.#denial !== '';
     this.#synced = true;
     this.#denial = '';
@@ -260,7 +264,7 @@ export class Reflector {
     switch (type) {
       case 'ADDED':
       case 'MODIFIED':
-        if (object !== undefined) this.#put(object);
+        if (object !== undefined) this.#put(this.#reduce(object));
         return resourceVersion;
       case 'DELETED':
         if (object !== undefined) this.#remove(keyOf(object));
@@ -273,8 +277,11 @@ export class Reflector {
     }
   }
 
-  #put(received: KubeObject): void {
-    const object = (this.#options.reduce ?? trimmed)(received);
+  #reduce(received: KubeObject): KubeObject {
+    return (this.#options.reduce ?? trimmed)(received);
+  }
+
+  #put(object: KubeObject): void {
     const before = this.cache.set(object);
     this.#notify('set', object, before);
   }
