@@ -57,6 +57,18 @@ describe.skipIf(spawnSync('helm', ['version']).status !== 0)('the chart', () => 
     );
   });
 
+  test.each([
+    ['resources.limits.memory=256Mi', 160],
+    ['resources.limits.memory=1.5Gi', 960],
+    ['resources.limits.memory=1G', 596],
+    ['resources.limits.memory=1073741824', 640],
+    ['resources.limits=null', 2048],
+    ['resources=null', 2048],
+  ])("with %s, limits the operator's heap to %d MiB", (value, mib) => {
+    const deployment = deploymentIn(render(CHART, `--set=crds.create=false,${value}`));
+    expect(JSON.stringify(deployment)).toContain(`"--max-old-space-size=${mib}"`);
+  });
+
   test('gives the operator a test token, the overrides for token keys, and egress to an issuer', () => {
     const deployment = (...args: string[]): string =>
       JSON.stringify(deploymentIn(render(CHART, '--set=crds.create=false', ...args)));

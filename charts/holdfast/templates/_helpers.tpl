@@ -45,6 +45,17 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- with .Values.image.digest }}@{{ . }}{{ end -}}
 {{- end -}}
 
+{{/* The limit of the operator's JavaScript heap in MiB: five eighths of its memory limit, or 2 GiB without one. */}}
+{{- define "holdfast.heapMib" -}}
+{{- with ((.Values.resources).limits).memory -}}
+{{- $unit := regexFind "[kKMGT]i?$" (toString .) -}}
+{{- $bytes := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
+{{- divf (mulf (trimSuffix $unit (toString .)) (get $bytes $unit) 0.625) 1048576 | int64 -}}
+{{- else -}}
+2048
+{{- end -}}
+{{- end -}}
+
 {{/* The user ID that pods run as, or none. */}}
 {{- define "holdfast.runAsUser" -}}
 {{- $user := default "auto" .Values.runAsUser -}}

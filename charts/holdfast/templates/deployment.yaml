@@ -37,7 +37,8 @@ spec:
         image: {{ include "holdfast.image" . }}
         imagePullPolicy: {{ .Values.image.pullPolicy }}
         args:
-        - --max-old-space-size=160
+        - --max-old-space-size={{ include "holdfast.heapMib" . }}
+        - --max-semi-space-size=4
         - /holdfast/src/operator/main.ts
         - --image={{ include "holdfast.image" . }}
         - --watch-namespaces={{ join "," .Values.watchNamespaces }}
