@@ -26,34 +26,54 @@ export interface CertificateInfo {
 /** The reason why a certificate must be reissued. */
 export type RenewalReason = 'Unreadable' | 'Expiring' | 'NamesChanged' | 'OtherIssuer';
 
-/** Every reconcile checks the same few certificates many times, and parsing one costs more than verifying it. */
-const parsed = new Map<string, X509Certificate>();
-const MAX_PARSED = 64;
-/** A longer text, such as a user's CA bundle, is not cached. */
-const MAX_CACHED_LENGTH = 16_384;
-
-function parse(pem: string): X509Certificate {
-  const cached = parsed.get(pem);
-  if (cached !== undefined) return cached;
-  const certificate = new X509Certificate(pem);
-  if (parsed.size === MAX_PARSED) parsed.clear();
-  if (pem.length <= MAX_CACHED_LENGTH) parsed.set(pem, certificate);
-  return certificate;
+interface Facts {
+  readonly info: CertificateInfo;
+  /** By the fingerprint of a CA, whether it signed the certificate. */
+  readonly signedBy: Map<string, boolean>;
 }
 
-/** Parses the first certificate in `pem`. Throws Node's error if there is none. */
-export function inspect(pem: string): CertificateInfo {
-  const certificate = parse(pem);
-  const names = alternativeNames(certificate.subjectAltName ?? '');
-  return {
+/**
+ * Every reconcile checks all certificates of its cluster, so the results are cached by PEM text. The cache is limited
+ * by age, because a size limit would make it useless for an operator with more certificates than that.
+ */
+const known = new Map<string, Facts>();
+const KNOWN_MS = 3_600_000;
+let clearedAtMs = 0;
+
+function factsOf(pem: string): Facts {
+  const cached = known.get(pem);
+  if (cached !== undefined) return cached;
+  if (performance.now() - clearedAtMs > KNOWN_MS) {
+    known.clear();
+    clearedAtMs = performance.now();
+  }
+  const certificate = new X509Certificate(pem);
+  const info = {
     subject: certificate.subject,
     issuer: certificate.issuer,
     notBefore: certificate.validFromDate,
     notAfter: certificate.validToDate,
-    ...names,
+    ...alternativeNames(certificate.subjectAltName ?? ''),
     isCa: certificate.ca,
     fingerprint: certificate.fingerprint256,
   };
+  const facts = { info, signedBy: new Map<string, boolean>() };
+  known.set(pem, facts);
+  return facts;
+}
+
+function isSignedBy(pem: string, ca: string): boolean {
+  const { signedBy } = factsOf(pem);
+  const { fingerprint } = inspect(ca);
+  const isSigned =
+    signedBy.get(fingerprint) ?? new X509Certificate(pem).verify(new X509Certificate(ca).publicKey);
+  signedBy.set(fingerprint, isSigned);
+  return isSigned;
+}
+
+/** Parses the first certificate in `pem`. Throws Node's error if there is none. Do not modify the result. */
+export function inspect(pem: string): CertificateInfo {
+  return factsOf(pem).info;
 }
 
 /**
@@ -63,7 +83,7 @@ export function inspect(pem: string): CertificateInfo {
 export function pairProblem({ certificate, key }: KeyPair, ca: string): string | null {
   let leaf: X509Certificate;
   try {
-    leaf = parse(certificate);
+    leaf = new X509Certificate(certificate);
   } catch {
     return 'tls.crt holds no certificate in PEM';
   }
@@ -83,7 +103,7 @@ export function pairProblem({ certificate, key }: KeyPair, ca: string): string |
 /** Returns when the first certificate in `pem` expires, in milliseconds since the Unix epoch; 0 if there is none. */
 export function expiryMs(pem: string): number {
   try {
-    return parse(pem).validToDate.getTime();
+    return inspect(pem).notAfter.getTime();
   } catch {
     return 0;
   }
@@ -93,8 +113,7 @@ export function expiryMs(pem: string): number {
 export function signerOf(chain: string, bundle: string): string | null {
   const signers = splitBundle(bundle).filter((ca) => {
     try {
-      const { publicKey } = parse(ca);
-      return splitBundle(chain).some((pem) => parse(pem).verify(publicKey));
+      return splitBundle(chain).some((pem) => isSignedBy(pem, ca));
     } catch {
       return false;
     }
@@ -102,9 +121,9 @@ export function signerOf(chain: string, bundle: string): string | null {
   return signers.toSorted((one, other) => expiryMs(one) - expiryMs(other)).at(-1) ?? null;
 }
 
-/** True if the certificate is valid for this host name, exactly or by a wildcard for its first label. */
-export function isNamed({ dnsNames }: Pick<CertificateInfo, 'dnsNames'>, host: string): boolean {
-  return dnsNames.includes(host) || dnsNames.includes(host.replace(/^[^.]+/, '*'));
+/** True if a certificate's names cover this host name, exactly or by a wildcard for its first label. */
+export function isNamed(dnsNames: ReadonlySet<string>, host: string): boolean {
+  return dnsNames.has(host) || dnsNames.has(host.replace(/^[^.]+/, '*'));
 }
 
 /** True if the certificate expires within {@link RENEW_BEFORE_DAYS}. */
@@ -126,7 +145,7 @@ export function renewalReason(
   let signed: boolean;
   try {
     info = inspect(pem);
-    signed = parse(pem).verify(parse(caPem).publicKey);
+    signed = isSignedBy(pem, caPem);
   } catch {
     return 'Unreadable';
   }

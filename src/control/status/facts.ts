@@ -8,6 +8,7 @@ import type { ShardView } from '#control/topology/shard.ts';
 import type { PlannedShard } from '#control/topology/shards.ts';
 import type { SlotRange } from '#control/topology/slots.ts';
 import type { Settings } from '#protocol/admin/wire.ts';
+import { findNamed } from './find-named.ts';
 
 export type ClusterIntent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
 
@@ -59,11 +60,10 @@ function hasNoSlots(
   planned: readonly PlannedShard[],
   previous: MemoryClusterStatus | undefined,
 ): boolean {
-  const before = previous?.shards.find((shard) => shard.name === name);
+  const before = findNamed(previous?.shards, name);
   const isAdded =
     record === undefined
-      ? before?.bootstrapped !== true &&
-        planned.find((shard) => shard.name === name)?.added === true
+      ? before?.bootstrapped !== true && findNamed(planned, name)?.added === true
       : record.slots.length === 0;
   const slots = primary?.status.slots ?? before?.slots ?? [];
   return (isAdded || leaving) && slots.length === 0;

@@ -2,6 +2,7 @@
 import type { MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
 import type { BootstrapRecord } from '#protocol/admin/wire.ts';
 import type { EventInput } from './event.ts';
+import { findNamed } from './find-named.ts';
 
 /** @param records the bootstrap records, by shard */
 export function shardEvents(
@@ -11,7 +12,7 @@ export function shardEvents(
 ): readonly EventInput[] {
   const events: EventInput[] = [];
   for (const shard of status.shards) {
-    const was = before?.shards.find(({ name }) => name === shard.name);
+    const was = findNamed(before?.shards, shard.name);
     if (shard.bootstrapped && was?.bootstrapped !== true) {
       const note = `shard ${shard.name} is formed: ${shard.members.map(({ name }) => name).join(', ')}`;
       events.push({ type: 'Normal', reason: 'ShardFormed', action: 'Bootstrap', note });

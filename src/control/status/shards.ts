@@ -2,6 +2,7 @@
 import type { MemberStatus, MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
 import type { SeenMember, ShardView } from '#control/topology/shard.ts';
 import type { ClusterFacts } from './facts.ts';
+import { findNamed } from './find-named.ts';
 import { isBootstrapped } from './quorum.ts';
 
 export type ReshardingProgress = NonNullable<
@@ -14,7 +15,7 @@ export function shardStatus(
   shard: ShardView,
   platformFields: (member: MemberStatus) => Partial<MemberStatus>,
 ): ShardStatus {
-  const before = facts.previous?.shards.find(({ name }) => name === shard.name);
+  const before = findNamed(facts.previous?.shards, shard.name);
   const term = shard.primary?.status.term ?? before?.term;
   const primary = shard.primary?.name ?? before?.primary;
   return {

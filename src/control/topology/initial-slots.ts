@@ -25,14 +25,14 @@ export function viewShards(
 ): readonly ShardView[] {
   const formed = planned.filter(({ name }) => isFormed(name)).map((one) => view(one));
   if (formed.length === planned.length) return formed;
+  const known = new Map(formed.map((shard) => [shard.name, shard]));
   const isNew =
     formed.length === 0 || (!hasServed && planned.every((shard) => shard.slots !== null));
   if (isNew) {
     const begin = (shard: PlannedShard) => view(shard, shard.slots === null ? [] : undefined);
-    return planned.map((shard) => formed.find(({ name }) => name === shard.name) ?? begin(shard));
+    return planned.map((shard) => known.get(shard.name) ?? begin(shard));
   }
   const free = unownedSlots(formed, before);
-  const known = new Map(formed.map((shard) => [shard.name, shard]));
   const [first] = planned.filter(({ name }) => !known.has(name));
   return planned.map((shard) => {
     const seen = known.get(shard.name);

@@ -58,7 +58,7 @@ const CONFLICT_MS = 200;
 const FORBIDDEN_MS = 5000;
 
 interface Controller {
-  reconcile(key: string): Promise<number | null>;
+  readonly reconcile: Handler;
   /** Called instead of `reconcile` while the object's namespace is not served. */
   exclude?(key: string): void;
 }
@@ -125,6 +125,7 @@ export class HoldfastOperator extends OperatorProcess {
     env: ControllerEnv,
     controller: Controller,
     key: string,
+    release: () => void,
   ): Promise<number | null> {
     const object = env.caches[kind].get(key);
     const own = this.#scopes.get(splitKey(key).namespace);
@@ -132,15 +133,16 @@ export class HoldfastOperator extends OperatorProcess {
     if (own !== undefined && object !== undefined && hasFinalizers) {
       if (await releaseWithNamespace(env, kind, object)) return null;
     }
-    if ((own ?? this.#scopes.get(''))?.state === 'served') return controller.reconcile(key);
+    if ((own ?? this.#scopes.get(''))?.state === 'served')
+      return controller.reconcile(key, release);
     controller.exclude?.(key);
     return object !== undefined && releasableFinalizers(object).length > 0 ? FORBIDDEN_MS : null;
   }
 
   #queue(kind: Kind, env: ControllerEnv, controller: Controller): void {
-    const handler: Handler = async (key) => {
+    const handler: Handler = async (key, release) => {
       try {
-        return await this.#reconcile(kind, env, controller, key);
+        return await this.#reconcile(kind, env, controller, key, release);
       } catch (error) {
         if (isConflict(error)) return CONFLICT_MS;
         throw error;

@@ -61,3 +61,19 @@ test('the Secret of an earlier cluster with the same name is ignored, even if it
   await reader.readOwned('app', 'shop-tls', 'new');
   expect(state.asked).toBe(0);
 });
+
+test('the absence of a Secret is cached on request, until the operator writes it', async () => {
+  const { state, reader } = setUp(null);
+  for (let i = 0; i < 3; i++) await reader.readOwned('app', 'shop-tls', 'u1', 1000);
+  expect(state.asked).toBe(1);
+  reader.wrote(secret('u1'));
+  expect(await reader.readOwned('app', 'shop-tls', 'u1', 1000)).not.toBeNull();
+});
+
+test('Secrets that are no longer read leave the cache', async () => {
+  const { state, reader } = setUp(secret('u1'));
+  for (const name of ['a', 'b', 'c']) await reader.read('app', name, OWN_SECRET_MS);
+  state.nowMs = OWN_SECRET_MS;
+  await reader.read('app', 'a', OWN_SECRET_MS);
+  expect(reader.size).toBe(1);
+});

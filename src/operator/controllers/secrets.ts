@@ -5,6 +5,7 @@
  * limits how long a rotation goes unnoticed.
  */
 import { ownedBy } from '#kube/apply.ts';
+import { trimmed } from '#kube/cache.ts';
 import type { KubeClient } from '#kube/client.ts';
 import { isNotFound } from '#kube/errors.ts';
 import { isRecord } from '#kube/object.ts';
@@ -23,24 +24,38 @@ export class SecretReader {
   readonly #client: Pick<KubeClient, 'get'>;
   readonly #nowMs: () => number;
   readonly #entries = new Map<string, Entry>();
+  #sweptAtMs = 0;
 
   constructor(client: Pick<KubeClient, 'get'>, nowMs: () => number = () => performance.now()) {
     this.#client = client;
     this.#nowMs = nowMs;
   }
 
-  /** Returns the Secret as read at most `maxAgeMs` ago, or null if it does not exist. */
-  async read(namespace: string, name: string, maxAgeMs: number): Promise<KubeObject | null> {
+  /** The number of cached Secrets. */
+  get size(): number {
+    return this.#entries.size;
+  }
+
+  /**
+   * Returns the Secret as read at most `maxAgeMs` ago, or null if it does not exist.
+   *
+   * @param missingMs how long its absence is cached. By default it is not, because it may be created at any moment.
+   */
+  async read(
+    namespace: string,
+    name: string,
+    maxAgeMs: number,
+    missingMs = 0,
+  ): Promise<KubeObject | null> {
     const key = `${namespace}/${name}`;
     const entry = this.#entries.get(key);
-    // A missing Secret may be created at any moment, so its absence is not cached.
-    const kept = entry?.object ?? null;
-    if (entry !== undefined && kept !== null && this.#nowMs() - entry.readAtMs < maxAgeMs)
-      return kept;
     const readAtMs = this.#nowMs();
+    const limitMs = entry?.object === null ? missingMs : maxAgeMs;
+    if (entry !== undefined && readAtMs - entry.readAtMs < limitMs) return entry.object;
+    this.#sweep(readAtMs);
     let object: KubeObject | null = null;
     try {
-      object = await this.#client.get('Secret', namespace, name);
+      object = trimmed(await this.#client.get('Secret', namespace, name));
     } catch (error) {
       if (!isNotFound(error)) throw error;
     }
@@ -52,9 +67,14 @@ export class SecretReader {
    * Returns the Secret if the object `ownerUid` owns it, otherwise null. A cached Secret of an earlier owner with the
    * same name is read again.
    */
-  async readOwned(namespace: string, name: string, ownerUid: string): Promise<KubeObject | null> {
+  async readOwned(
+    namespace: string,
+    name: string,
+    ownerUid: string,
+    missingMs = 0,
+  ): Promise<KubeObject | null> {
     const isOurs = ownedBy(ownerUid);
-    const kept = await this.read(namespace, name, OWN_SECRET_MS);
+    const kept = await this.read(namespace, name, OWN_SECRET_MS, missingMs);
     if (kept === null || isOurs(kept)) return kept;
     const fresh = await this.read(namespace, name, 0);
     return fresh !== null && isOurs(fresh) ? fresh : null;
@@ -63,12 +83,21 @@ export class SecretReader {
   /** Caches a Secret that the operator has just written. */
   wrote(object: KubeObject): void {
     const { namespace = '', name } = object.metadata;
-    this.#entries.set(`${namespace}/${name}`, { object, readAtMs: this.#nowMs() });
+    this.#entries.set(`${namespace}/${name}`, { object: trimmed(object), readAtMs: this.#nowMs() });
   }
 
   /** Drops the cached Secret, so that the next read goes to the API server. */
   forget(namespace: string, name: string): void {
     this.#entries.delete(`${namespace}/${name}`);
+  }
+
+  /** Drops expired entries, such as those of deleted clusters. */
+  #sweep(nowMs: number): void {
+    if (nowMs - this.#sweptAtMs < OWN_SECRET_MS) return;
+    this.#sweptAtMs = nowMs;
+    for (const [key, { readAtMs }] of this.#entries) {
+      if (nowMs - readAtMs >= OWN_SECRET_MS) this.#entries.delete(key);
+    }
   }
 }
 

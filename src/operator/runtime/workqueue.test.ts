@@ -118,3 +118,23 @@ test('keys collect until the queue is started', async () => {
   await expect.poll(() => runs).toBe(1);
   await queue.stop();
 });
+
+test('a released key lets exactly one other key start, and is still not processed concurrently', async () => {
+  const { opened, open } = gate();
+  const started: string[] = [];
+  const releases: (() => void)[] = [];
+  const queue = queueOf(async (key, release) => {
+    started.push(key);
+    releases.push(release);
+    await opened;
+    return null;
+  });
+  queue.start();
+  for (const key of ['a', 'a', 'b', 'c']) queue.add(key);
+  releases[0]();
+  releases[0]();
+  expect(started).toEqual(['a', 'b']);
+  open();
+  await expect.poll(() => started.toSorted()).toEqual(['a', 'a', 'b', 'c']);
+  await queue.stop();
+});

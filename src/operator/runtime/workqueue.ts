@@ -7,8 +7,12 @@
 import { Backoff } from '#service/retry/backoff.ts';
 import type { Random } from '#service/retry/backoff.ts';
 
-/** Processes a key. Resolves to the requeue delay in milliseconds, or null to wait for the next change. */
-export type Handler = (key: string) => Promise<number | null>;
+/**
+ * Processes a key. Resolves to the requeue delay in milliseconds, or null to wait for the next change.
+ *
+ * @param release stops this call from counting toward the concurrency limit. Call it during a long wait.
+ */
+export type Handler = (key: string, release: () => void) => Promise<number | null>;
 
 /** Receives the queue's metrics. */
 export interface WorkQueueObserver {
@@ -37,6 +41,8 @@ export class WorkQueue {
   readonly #options: WorkQueueOptions;
   readonly #waiting = new Set<string>();
   readonly #active = new Set<string>();
+  /** The active keys that count toward the concurrency limit. */
+  readonly #counted = new Set<string>();
   /** Keys that were added while they were being processed. */
   readonly #again = new Set<string>();
   readonly #timers = new Map<string, Timer>();
@@ -101,11 +107,12 @@ export class WorkQueue {
   }
 
   #pump(): void {
-    while (this.#running && this.#active.size < this.#options.concurrency) {
+    while (this.#running && this.#counted.size < this.#options.concurrency) {
       const next = this.#waiting.values().next();
       if (next.done === true) return;
       this.#waiting.delete(next.value);
       this.#active.add(next.value);
+      this.#counted.add(next.value);
       void this.#work(next.value);
     }
   }
@@ -116,7 +123,9 @@ export class WorkQueue {
     let laterMs: number | null = null;
     let result: 'success' | 'error' = 'success';
     try {
-      laterMs = await handler(key);
+      laterMs = await handler(key, () => {
+        if (this.#counted.delete(key)) this.#pump();
+      });
       this.#backoffs.delete(key);
     } catch (error) {
       result = 'error';
@@ -134,6 +143,7 @@ export class WorkQueue {
     }
     observer.done(name, (performance.now() - startedMs) / 1000, result);
     this.#active.delete(key);
+    this.#counted.delete(key);
     if (this.#again.delete(key)) this.#waiting.add(key);
     else if (laterMs !== null && this.#running) this.addAfter(key, laterMs);
     this.#report();

@@ -75,7 +75,7 @@ async function reconcile(observed: Observed): Promise<Outcome> {
   const companions = new CompanionObjects(env, certificates);
   const placeholders = new PlaceholderStore(client);
   const tools = { env, certificates, members, backupJobs, companions, placeholders, applyErrors };
-  return act(tools, context, observed, actions);
+  return act({ ...tools, release: () => undefined }, context, observed, actions);
 }
 
 /** Returns a cluster whose objects are in the API server and whose second data member is now the primary. */

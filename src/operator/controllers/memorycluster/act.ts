@@ -24,6 +24,7 @@ import type { KindName } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
+import { forEachLimited, isSlow } from '#operator/runtime/concurrency.ts';
 import { podSettings, senderReference } from '#control/resources/backup-job.ts';
 import type { ClusterContext, Manifest } from '#control/resources/manifest.ts';
 import type { CommandRun } from '#control/shards/actions.ts';
@@ -35,11 +36,11 @@ import { phaseOf } from './actions.ts';
 import type { CompanionObjects } from './companions/objects.ts';
 import { needsOf, objectOf } from './dependencies.ts';
 import { memberListOf } from './membership/member-list.ts';
-import type { MemberPool } from './membership/member-pool.ts';
+import { type MemberPool, SLOW_MEMBER_MS } from './membership/member-pool.ts';
 import type { Observed } from './observed.ts';
 import { assignmentConfigMap } from './resharding/slot-assignment.ts';
 import type { PlaceholderStore } from './scheduling/placeholder-store.ts';
-import type { CertificateStore } from './security/certificates.ts';
+import type { CertificateHolders, CertificateStore } from './security/certificates.ts';
 import { certificateAddresses } from './security/service-addresses.ts';
 import { settingsSecret } from './security/settings-secret.ts';
 import type { ApplyErrorTracker } from './status/apply-errors.ts';
@@ -53,6 +54,8 @@ export interface ActTools {
   readonly placeholders: PlaceholderStore;
   /** This cluster's apply errors, kept between reconciles. */
   readonly applyErrors: ApplyErrorTracker;
+  /** Lets the reconcile of another cluster start while this one waits for members. */
+  readonly release: () => void;
 }
 
 /** Maximum number of concurrent actions. Each holds a connection and keeps its object in memory. */
@@ -95,11 +98,7 @@ export async function act(
     tools.placeholders.forget(`${context.namespace}/${context.name}`);
   }
   for (const [, phase] of Map.groupBy(actions, phaseOf)) {
-    const waiting = phase.values();
-    const work = async (): Promise<void> => {
-      for (const action of waiting) await run.attempt(action);
-    };
-    await Promise.all(Array.from({ length: MAX_CONCURRENCY }, work));
+    await forEachLimited(phase, MAX_CONCURRENCY, (action) => run.attempt(action));
     if (run.failures.length > 0) break;
   }
   return run;
@@ -115,6 +114,8 @@ class Run implements Outcome {
   readonly #key: string;
   /** Objects that were not written as planned, by `Kind/name`. The value is true if the object exists. */
   readonly #unwritten = new Map<string, boolean>();
+  /** Computed once, because each member may need a certificate. */
+  #holders: CertificateHolders | undefined;
 
   constructor(tools: ActTools, context: ClusterContext, observed: Observed) {
     this.#tools = tools;
@@ -275,7 +276,9 @@ class Run implements Outcome {
     const { type, member } = action;
     const client = members.client(this.#key, member);
     if (client === null) return;
-    const { refusal, refusedWriteMs } = await sendAction(client, action);
+    const sent = sendAction(client, action);
+    if (await isSlow(sent, SLOW_MEMBER_MS)) this.#tools.release();
+    const { refusal, refusedWriteMs } = await sent;
     if ('command' in action && action.command !== null) {
       this.commands.push({ ...action.command, result: resultText(refusal), refusedWriteMs });
     }
@@ -299,10 +302,8 @@ class Run implements Outcome {
   }
 
   async #certify(action: CertificateAction): Promise<void> {
-    const { cluster, live } = this.#observed;
-    const members = cluster.ok ? memberListOf(this.#observed, cluster.value.spec) : [];
-    const addresses = certificateAddresses(this.#observed, members);
-    await this.#tools.certificates.perform(this.#context, action, { members, addresses, live });
+    this.#holders ??= holdersOf(this.#observed);
+    await this.#tools.certificates.perform(this.#context, action, this.#holders);
     if (action.type !== 'keep-ca' && action.type !== 'request-certificate') this.progressed = true;
   }
 
@@ -402,6 +403,12 @@ class Run implements Outcome {
     }
     log.info({ cluster: this.#key, pod: action.pod, force: action.force }, 'restarting pod');
   }
+}
+
+function holdersOf(observed: Observed): CertificateHolders {
+  const { cluster, live } = observed;
+  const members = cluster.ok ? memberListOf(observed, cluster.value.spec) : [];
+  return { members, addresses: certificateAddresses(observed, members), live };
 }
 
 async function exists(answer: Promise<unknown>): Promise<boolean> {

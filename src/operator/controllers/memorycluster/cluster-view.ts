@@ -109,7 +109,7 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   const departed = spec.suspend
     ? []
     : departedMembers(memberList, shards, (shard) => observed.records.has(shard));
-  const members = memberList.filter((member) => !departed.includes(member));
+  const members = [...new Set(memberList).difference(new Set(departed))];
   const external = externalAccess(observed, members);
   const follow = observed.previous?.follow;
   const pause =

@@ -69,7 +69,8 @@ export class MemoryClusterController {
     this.#podFailures = new PodFailureFinder(new Warnings(env.client));
   }
 
-  async reconcile(key: string): Promise<number | null> {
+  /** @param release is called if members are slow to respond, so that other clusters need not wait for them */
+  async reconcile(key: string, release: () => void): Promise<number | null> {
     const object = this.#env.caches.MemoryCluster.get(key);
     if (object === undefined) {
       this.#forget(key);
@@ -77,7 +78,7 @@ export class MemoryClusterController {
     }
     const ran = this.#ranFor(key, object);
     for (let round = 1; ; round++) {
-      const gathered = await this.#observe(key, object);
+      const gathered = await this.#observe(key, object, release);
       const { previous } = gathered;
       // Forget a command once the status records it. Otherwise it would be added again after newer commands push it
       // out.
@@ -97,7 +98,8 @@ export class MemoryClusterController {
         now,
       );
       this.#fleet.record(key, upgradeState);
-      const outcome = context === null ? null : await this.#act(key, context, observed, actions);
+      const outcome =
+        context === null ? null : await this.#act(key, context, observed, actions, release);
       for (const result of outcome?.commands ?? []) ran.set(result.name, runOf(result, now));
       // Record the Events for actions now. The next round, or the reconcile after a conflict, may not plan these
       // actions again.
@@ -136,7 +138,11 @@ export class MemoryClusterController {
     return commands;
   }
 
-  async #observe(key: string, object: KubeObject): Promise<Omit<Observed, 'othersCalm'>> {
+  async #observe(
+    key: string,
+    object: KubeObject,
+    release: () => void,
+  ): Promise<Omit<Observed, 'othersCalm'>> {
     const tools = {
       env: this.#env,
       operator: this.#operator,
@@ -148,6 +154,7 @@ export class MemoryClusterController {
       archiverObserver: this.#archiverObserver,
       followingObserver: this.#followingObserver,
       tokenKeys: this.#tokenKeys,
+      release,
       backupJobs: this.#backupJobs,
     };
     return observe(tools, object, this.#applyErrorsOf(key).list());
@@ -158,6 +165,7 @@ export class MemoryClusterController {
     context: Parameters<typeof act>[1],
     observed: Observed,
     actions: Parameters<typeof act>[3],
+    release: () => void,
   ): Promise<Outcome> {
     const tools = {
       env: this.#env,
@@ -167,6 +175,7 @@ export class MemoryClusterController {
       companions: this.#companions,
       placeholders: this.#placeholders,
       applyErrors: this.#applyErrorsOf(key),
+      release,
     };
     return act(tools, context, observed, actions);
   }

@@ -4,7 +4,6 @@
  */
 import type { BootstrapRecord } from '#protocol/admin/wire.ts';
 import { withDefaultLocation } from '#api/default-location.ts';
-import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { ANNOTATIONS, CONTAINERS, identityConfigMapName, LABELS, podName } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
@@ -16,7 +15,6 @@ import type { WatchedKind, ControllerEnv } from '#operator/controllers/context.t
 import { REFERENCED_SECRET_MS, secretBytes } from '#operator/controllers/secrets.ts';
 import { ENCRYPTION_KEY, encryptionKeyProblem } from '#control/resources/encryption-key.ts';
 import { IDENTITY_KEY } from '#control/resources/secrets.ts';
-import { isEligible } from '#control/topology/eligible-nodes.ts';
 import type { ObservedNode } from '#control/topology/eligible-nodes.ts';
 import type { ArchiverObserver } from './archive/archiver-observer.ts';
 import { observeRestore } from './backups/observe-restore.ts';
@@ -27,7 +25,7 @@ import type { FollowedCluster, FollowingObserver } from './following/observer.ts
 import { observeGroups } from './groups/observe-groups.ts';
 import { memberListOf } from './membership/member-list.ts';
 import type { MemberPool } from './membership/member-pool.ts';
-import { nodeAddressOf, type NodeReader } from './membership/nodes.ts';
+import { eligibleZones, nodeAddressOf, type NodeReader, summaryOf } from './membership/nodes.ts';
 import { pollPastSwitchover } from './membership/switchover-wait.ts';
 import type {
   EncryptionState,
@@ -72,6 +70,8 @@ export interface ObserveTools {
   readonly archiverObserver: ArchiverObserver;
   readonly followingObserver: FollowingObserver;
   readonly tokenKeys: TokenKeyReader;
+  /** Lets the reconcile of another cluster start while this one waits for members. */
+  readonly release: () => void;
 }
 
 /** Returns the current observed state of the cluster `object`. */
@@ -115,15 +115,15 @@ export async function observe(
   const spec = cluster.ok ? cluster.value.spec : null;
   const holders = { members: memberList, addresses, live };
   const certificates = await tools.certificates.state(object, spec, holders);
-  const poll = async (): Promise<ReadonlyMap<string, ObservedMember>> => {
-    const asked = names.map((member) => {
+  const poll = (some: readonly string[]): Promise<readonly ObservedMember[]> => {
+    const polled = some.map((member) => {
       const pod = pods.get(podName(member));
-      const observedPod = pod === undefined ? null : observePod(pod, nodes);
-      return tools.members.fetchStatus(key, member, observedPod, certificates.peerCa?.clusterId);
+      return { name: member, pod: pod === undefined ? null : observePod(pod, nodes) };
     });
-    return new Map((await Promise.all(asked)).map((member) => [member.name, member]));
+    return tools.members.poll(key, polled, tools.release);
   };
-  const members = await pollPastSwitchover(poll, previous);
+  tools.members.keepOnly(key, new Set(names));
+  const members = await pollPastSwitchover(names, poll, previous, { onWait: tools.release });
   const silent = silentPods(members.values(), pods);
   const outages = outagesOf(silent, await tools.nodes.read(areNodesOutdated(silent, nodes)));
   const settings = await readSettings(env, namespace, name, uid);
@@ -142,9 +142,9 @@ export async function observe(
     ...recorded,
     members,
     placeholders: observePlaceholders(tools, object, nodes),
-    nodes: new Map([...nodes].map(([name, { zone }]) => [name, zone])),
+    nodes: summaryOf(nodes).zoneByName,
     nodeAddresses,
-    zones: cluster.ok ? zonesFor(cluster.value.spec, [...nodes.values()]) : [],
+    zones: cluster.ok ? eligibleZones(nodes, cluster.value.spec.scheduling) : [],
     isEgressRestricted: isEgressRestricted(policies, name, [...pods.values()]),
     acl,
     tokenKeys: await tools.tokenKeys.observe(acl, settings),
@@ -191,16 +191,8 @@ function observePlaceholders(
   return {
     pods: new Map(pods.map((pod) => [pod.metadata.name, pod])),
     refusals: placeholders.refusals(key),
-    nodes: [...nodes.values()],
+    nodes: summaryOf(nodes).all,
   };
-}
-
-function zonesFor(
-  { scheduling }: MemoryClusterSpec,
-  nodes: readonly ObservedNode[],
-): readonly string[] {
-  const eligible = nodes.filter((node) => node.zone !== '' && isEligible(node, scheduling));
-  return [...new Set(eligible.map(({ zone }) => zone))].toSorted();
 }
 
 function observePod(pod: KubeObject, nodes: ReadonlyMap<string, ObservedNode>): ObservedPod {

@@ -58,8 +58,11 @@ export interface Plan {
 /** Requeue delay while a change is in progress. */
 const BUSY_MS = 500;
 const MIN_IDLE_MS = 2000;
-/** The idle delay grows with the number of members, because polling a large cluster costs more. */
+/** The delays grow with the number of members, because polling a large cluster costs more. */
+const BUSY_PER_MEMBER_MS = 4;
 const IDLE_PER_MEMBER_MS = 100;
+/** A member closes a connection after 60 idle seconds, and the next poll would then need a TLS handshake. */
+const MAX_IDLE_MS = 20_000;
 const INACTIVE_MS = 30_000;
 
 /** @param now RFC 3339 */
@@ -153,7 +156,9 @@ export function plan(observed: Observed, now: string): Plan {
 
 function requeueAfter(view: ClusterView, status: MemoryClusterStatus): number {
   if (view.context.spec.suspend) return INACTIVE_MS;
-  const idleMs = Math.max(MIN_IDLE_MS, view.members.length * IDLE_PER_MEMBER_MS);
+  const count = view.members.length;
+  const busyMs = Math.max(BUSY_MS, count * BUSY_PER_MEMBER_MS);
+  const idleMs = Math.min(Math.max(MIN_IDLE_MS, count * IDLE_PER_MEMBER_MS), MAX_IDLE_MS);
   const calm = status.conditions.every(
     ({ type, status, reason }) =>
       (type !== 'Reconciling' && type !== 'MembersReachable') ||
@@ -162,7 +167,7 @@ function requeueAfter(view: ClusterView, status: MemoryClusterStatus): number {
       reason === 'GrowingVolumes',
   );
   const healthy = status.shards.every(({ state }) => state === 'available');
-  return calm && healthy ? idleMs : BUSY_MS;
+  return calm && healthy ? idleMs : busyMs;
 }
 
 /** Returns the status value in which the condition `type` needs attention. */

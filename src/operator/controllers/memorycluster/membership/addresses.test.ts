@@ -101,13 +101,13 @@ test('a Service of the same name with another owner is not advertised', () => {
 
 test('peer hints contain the pod addresses of all shards, and are not sent again when an address changes', () => {
   const observed = serving({ spec: { numShards: 2 } });
-  const hints = (peersHash: string, ip: string) => {
+  const hints = (isSent: boolean, ip: string) => {
     const known = [...observed.members.values()].reduce(
       (sum, observedMember) =>
         withMember(sum, {
           ...observedMember,
           pod: observedMember.pod && { ...observedMember.pod, ip },
-          peersHash,
+          peersHash: isSent ? observedMember.peersHash : '',
         }),
       observed,
     );
@@ -115,10 +115,10 @@ test('peer hints contain the pod addresses of all shards, and are not sent again
       action.type === 'put-peers' ? [action] : [],
     );
   };
-  const news = hints('', '10.0.0.1').find(({ member }) => member === 'shop-0002-001');
+  const news = hints(false, '10.0.0.1').find(({ member }) => member === 'shop-0002-001');
   expect(news?.peers).toHaveLength(6);
   expect(news?.peers.filter(({ address }) => address !== '10.0.0.1')).toEqual([]);
-  expect(hints(news?.hash ?? '', '10.0.0.9')).toEqual([]);
+  expect(hints(true, '10.0.0.9')).toEqual([]);
 });
 
 test('a new shard receives slots only when clients can resolve its primary', () => {

@@ -7,10 +7,12 @@ import type { Json } from '#api/object.ts';
 import { effectiveParameters } from '#protocol/config/parameters.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import { contentHash } from '#control/resources/content-hash.ts';
 import { identityConfigMap } from '#control/resources/secrets.ts';
 import { withLogRetention } from '#control/topology/archiving.ts';
 import { bootstrapActions, settingsAction } from '#control/shards/actions.ts';
 import { appliedRevision } from '#control/status/facts.ts';
+import type { Member } from '#control/topology/members.ts';
 import { settingsFor } from '#control/topology/settings.ts';
 import { clientHostOf } from './addresses.ts';
 
@@ -27,51 +29,62 @@ export function formationActions(view: ClusterView): readonly Action[] {
 
 /**
  * Sends the peer hints to each reachable member that does not have the current ones. Correctness does not depend on
- * them.
+ * them. A member uses the IDs and client addresses of its own shard only, so a change of these is sent to no other.
  */
 export function peerActions(view: ClusterView): readonly Action[] {
-  const { observed, context, shards } = view;
-  const ids = new Map<string, string>();
-  for (const shard of shards) {
-    const known = observed.previous?.shards.find(({ name }) => name === shard.name)?.members ?? [];
-    for (const { name, memberId = '' } of known) ids.set(name, memberId);
-    for (const voter of observed.records.get(shard.name)?.voters ?? [])
-      ids.set(voter.name, voter.memberId);
-  }
-  const peers = view.members.map((member): PeerHint => {
-    const memberId =
-      observed.members.get(member.name)?.status?.memberId ?? ids.get(member.name) ?? '';
-    const clientHost = clientHostOf(view, member);
-    const external = view.external?.members.get(member.name)?.hint;
-    return {
-      name: member.name,
-      shard: member.shard,
-      ...(memberId === '' ? {} : { memberId }),
-      kind: member.kind,
-      host: memberHost(context, member.name),
-      peerPort: PEER_PORT,
-      clientPort: context.spec.port,
-      ...(clientHost === undefined ? {} : { clientHost }),
-      ...(external === undefined ? {} : { external }),
-    };
+  const { observed, context, members } = view;
+  const ids = recordedIds(view);
+  const roster = contentHash({ names: members.map(({ name }) => name).join() });
+  const groups = [...Map.groupBy(members, ({ shard }) => shard).values()];
+  const shards = groups.map((ofShard) => {
+    const own = ofShard.map((member) => detailedHint(view, member, ids));
+    const hash = roster + JSON.stringify(own);
+    const outdated = ofShard.filter(({ name }) => {
+      const known = observed.members.get(name);
+      return known !== undefined && known.status !== null && known.peersHash !== hash;
+    });
+    return { own, hash, outdated };
   });
-  const hash = JSON.stringify(peers);
-  const outdated = view.members.filter(({ name }) => {
-    const observedMember = observed.members.get(name);
-    return (
-      observedMember !== undefined &&
-      observedMember.status !== null &&
-      observedMember.peersHash !== hash
-    );
-  });
-  if (outdated.length === 0) return [];
-  const found = peers.map((peer) => {
+  if (shards.every(({ outdated }) => outdated.length === 0)) return [];
+  const withAddress = (peer: PeerHint): PeerHint => {
     const address = addressOf(view, peer.name);
     return address === '' ? peer : { ...peer, address };
+  };
+  const basic = groups.map((group) => group.map((one) => withAddress(basicHint(context, one))));
+  return shards.flatMap(({ own, hash, outdated }, at) => {
+    if (outdated.length === 0) return [];
+    const peers = basic.with(at, own.map(withAddress)).flat();
+    return outdated.map(({ name }): Action => ({ type: 'put-peers', member: name, hash, peers }));
   });
-  return outdated.map(
-    ({ name }): Action => ({ type: 'put-peers', member: name, hash, peers: found }),
-  );
+}
+
+/** Returns the memberIds in the status and in the bootstrap records, by member name. */
+function recordedIds({ observed }: ClusterView): ReadonlyMap<string, string> {
+  const reported = observed.previous?.shards.flatMap(({ members }) => members) ?? [];
+  const first = [...observed.records.values()].flatMap(({ voters }) => voters);
+  return new Map([...reported, ...first].map(({ name, memberId = '' }) => [name, memberId]));
+}
+
+function basicHint(context: ClusterView['context'], { name, shard, kind }: Member): PeerHint {
+  const host = memberHost(context, name);
+  return { name, shard, kind, host, peerPort: PEER_PORT, clientPort: context.spec.port };
+}
+
+function detailedHint(
+  view: ClusterView,
+  member: Member,
+  ids: ReadonlyMap<string, string>,
+): PeerHint {
+  const { name } = member;
+  const memberId = view.observed.members.get(name)?.status?.memberId ?? ids.get(name) ?? '';
+  const clientHost = clientHostOf(view, member);
+  const external = view.external?.members.get(name)?.hint;
+  return {
+    ...basicHint(view.context, member),
+    ...(memberId === '' ? {} : { memberId }),
+    ...(clientHost === undefined ? {} : { clientHost }),
+    ...(external === undefined ? {} : { external }),
+  };
 }
 
 /**

@@ -2,11 +2,12 @@
  * Reads the properties of Kubernetes nodes that affect member placement. Nodes are polled and not watched, because
  * their heartbeats would be most of the watch traffic. If the operator may not read nodes, zones are unknown.
  */
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { KubeClient } from '#kube/client.ts';
 import { ApiError } from '#kube/errors.ts';
 import { fieldAt, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
-import type { ObservedNode } from '#control/topology/eligible-nodes.ts';
+import { isEligible, type ObservedNode } from '#control/topology/eligible-nodes.ts';
 
 const ZONE = 'topology.kubernetes.io/zone';
 const FRESH_MS = 60_000;
@@ -51,6 +52,41 @@ export class NodeReader {
     this.#readAtMs = performance.now();
     return this.#nodes;
   }
+}
+
+interface Summary {
+  readonly all: readonly ObservedNode[];
+  readonly zoneByName: ReadonlyMap<string, string>;
+  /** By the JSON of `spec.scheduling`. */
+  readonly eligibleZones: Map<string, readonly string[]>;
+}
+
+const summaries = new WeakMap<ReadonlyMap<string, ObservedNode>, Summary>();
+
+/** Computed once for each list, so that the cost of a reconcile does not depend on the number of nodes. */
+export function summaryOf(nodes: ReadonlyMap<string, ObservedNode>): Summary {
+  const summary = summaries.get(nodes) ?? {
+    all: [...nodes.values()],
+    zoneByName: new Map([...nodes].map(([name, { zone }]) => [name, zone])),
+    eligibleZones: new Map(),
+  };
+  summaries.set(nodes, summary);
+  return summary;
+}
+
+/** Returns the zones of the nodes on which members may run, sorted. */
+export function eligibleZones(
+  nodes: ReadonlyMap<string, ObservedNode>,
+  scheduling: MemoryClusterSpec['scheduling'],
+): readonly string[] {
+  const summary = summaryOf(nodes);
+  const key = JSON.stringify(scheduling);
+  const known = summary.eligibleZones.get(key);
+  if (known !== undefined) return known;
+  const eligible = summary.all.filter((node) => node.zone !== '' && isEligible(node, scheduling));
+  const zones = [...new Set(eligible.map(({ zone }) => zone))].toSorted();
+  summary.eligibleZones.set(key, zones);
+  return zones;
 }
 
 /**

@@ -21,9 +21,16 @@ const after = withMember(
 /** Plans from the first state, with members that go through `states`, one for each poll. */
 async function planned(states: readonly Observed[], limitMs = 60_000) {
   let polls = 0;
-  const poll = () => Promise.resolve(states[Math.min(polls++, states.length - 1)].members);
-  const members = await pollPastSwitchover(poll, states[0].previous, limitMs);
-  return { polls, ...plan({ ...states[0], members }, NOW) };
+  let requests = 0;
+  const poll = (names: readonly string[]) => {
+    const state = states[Math.min(polls++, states.length - 1)];
+    requests += names.length;
+    return Promise.resolve(names.flatMap((name) => state.members.get(name) ?? []));
+  };
+  const [{ members: first, previous }] = states;
+  const options = { onWait: () => undefined, limitMs };
+  const members = await pollPastSwitchover([...first.keys()], poll, previous, options);
+  return { polls, requests, ...plan({ ...states[0], members }, NOW) };
 }
 
 test('a poll during a switchover causes no Warning, and the cluster stays ready', async () => {
@@ -36,6 +43,13 @@ test('a switchover that does not end is reported, and is not waited for again', 
   const { events, status } = await planned([between], 100);
   expect(events).toMatchObject([{ type: 'Warning', reason: 'ShardUnavailable' }]);
   expect((await planned([{ ...between, previous: status }])).polls).toBe(1);
+});
+
+test('only the shard in a switchover is polled repeatedly, and the others once more at the end', async () => {
+  const large = serving({ spec: { numShards: 10 } });
+  const switching = withMember(large, changed(large, OLD, { role: 'replica', lease: false }));
+  const { requests, status } = await planned([switching, switching, switching, large]);
+  expect([requests, reasonOf(status, 'Ready')]).toEqual([30 + 3 * 3 + 27, 'AllSlotsServed']);
 });
 
 test('a failed primary is reported after one poll', async () => {

@@ -47,7 +47,8 @@ export function isStuck(view: ClusterView, member: Member, now: string): boolean
  * @param now RFC 3339
  */
 export function strandedShards(view: ClusterView, now: string): ReadonlySet<string> {
-  const empty = view.shards.filter((shard) => !view.settled.includes(shard));
+  const settled = new Set(view.settled);
+  const empty = view.shards.filter((shard) => !settled.has(shard));
   const stranded = empty.filter(({ members }) => members.some((one) => isStuck(view, one, now)));
   return new Set(stranded.map(({ name }) => name));
 }

@@ -17,6 +17,7 @@ import {
 } from '#operator/controllers/memorycluster/objects.ts';
 import { planScheduling } from '#operator/controllers/memorycluster/scheduling/placeholder-plan.ts';
 import type { EventInput } from '#control/status/event.ts';
+import { findNamed } from '#control/status/find-named.ts';
 import { switchoverAction } from '#control/shards/actions.ts';
 import type { Member } from '#control/topology/members.ts';
 import { nextRolloutStep } from '#control/topology/rollout.ts';
@@ -86,11 +87,12 @@ export function planRollout(
 function waitsForCapacity(
   { shards }: ClusterView,
   { waiting }: SchedulingPlan,
-  { name }: Member,
+  { name, shard }: Member,
 ): boolean {
   if (waiting.size === 0) return false;
-  const led = shards.find(({ primary }) => primary?.name === name);
-  return waiting.has(name) || led?.members.some((other) => waiting.has(other.name)) === true;
+  const { primary, members = [] } = findNamed(shards, shard) ?? {};
+  const isPrimary = primary?.name === name;
+  return waiting.has(name) || (isPrimary && members.some((other) => waiting.has(other.name)));
 }
 
 /** Returns true if the member is running on its old claim and would restart with an empty disk. */

@@ -63,9 +63,10 @@ export function planScheduling(
   const rescheduled = changing.filter(
     (member) => (isGrowing || restarting.has(member)) && changesConstraints(view, member),
   );
-  const changes = rescheduled
-    .flatMap((member) => changeOf(view, member))
-    .toSorted((one, other) => Number(isPrimary(view, one)) - Number(isPrimary(view, other)));
+  const unordered = rescheduled.flatMap((member) => changeOf(view, member));
+  const changes = [false, true].flatMap((isLast) =>
+    unordered.filter((change) => isPrimary(view, change) === isLast),
+  );
   const priorityClassName = changes.length === 0 ? '' : placeholderPriority(view);
   const decisions = changes.map((change) => ({
     name: change.member.name,

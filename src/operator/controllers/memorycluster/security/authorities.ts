@@ -17,7 +17,7 @@ import type { KubeObject } from '#kube/object.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import type { ClaimReference, RotationStep } from '#operator/controllers/memorycluster/actions.ts';
 import type { CaName, ObservedCa } from '#operator/controllers/memorycluster/observed.ts';
-import { secretText } from '#operator/controllers/secrets.ts';
+import { OWN_SECRET_MS, secretText } from '#operator/controllers/secrets.ts';
 import { createCa, createSuccessor, crossSign } from '#control/pki/certificate.ts';
 import { expiryMs } from '#control/pki/inspect.ts';
 import { adoptNext, beginRotation, caPhase, finishRotation } from '#control/pki/rotation.ts';
@@ -56,7 +56,10 @@ export class Authorities {
 
   /** Returns null if the CA does not exist, or if it is the peer CA and has no cluster ID. */
   async read({ namespace, name, uid }: Owner, ca: CaName): Promise<Authority | null> {
-    const secret = await this.#env.secrets.readOwned(namespace, caSecretName(name, ca), uid);
+    // A cluster without TLS, or with another signer, never has a client CA. `make` notices one that exists by then.
+    const missingMs = ca === 'client' ? OWN_SECRET_MS : 0;
+    const { secrets } = this.#env;
+    const secret = await secrets.readOwned(namespace, caSecretName(name, ca), uid, missingMs);
     const current = pairOf(secret);
     const clusterId = secret?.metadata.annotations?.[ANNOTATIONS.clusterId] ?? '';
     if (secret === null || current === null || (ca === 'peer' && clusterId === '')) return null;

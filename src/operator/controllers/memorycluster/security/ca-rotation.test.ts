@@ -59,7 +59,8 @@ async function handshake({ certificate, key }: PemIdentity, ca: string): Promise
 }
 
 async function expectMutualTrust(): Promise<void> {
-  const operator = await world.store.identity('app/shop');
+  const tls = (await world.store.identity('app/shop'))?.tls;
+  const operator = tls === undefined ? null : { certificate: tls.cert, ca: tls.ca };
   const members = [...world.loaded.values()];
   const parties = [...members.map(({ peer }) => peer), ...(operator === null ? [] : [operator])];
   for (const { certificate } of parties) {

@@ -17,6 +17,7 @@ import type {
   Certificates,
 } from '#operator/controllers/memorycluster/observed.ts';
 import { secretText } from '#operator/controllers/secrets.ts';
+import { forEachLimited, Sequence } from '#operator/runtime/concurrency.ts';
 import {
   backupJobUri,
   issue,
@@ -42,6 +43,8 @@ import { servingSubject } from './serving-names.ts';
 const OPERATOR_DAYS = 2;
 /** Lifetime of a backup job's certificate. It is longer than a job may run. */
 const BACKUP_JOB_DAYS = 2;
+/** Maximum number of concurrent reads of a cluster's Secrets. */
+const MAX_READS = 8;
 const HALF = 0.5;
 const DAY_MS = 86_400_000;
 const MISSING: CertificateState = { renew: 'Missing', notAfter: null };
@@ -67,6 +70,8 @@ export class CertificateStore {
   readonly #authorities: Authorities;
   readonly #issuers: Issuers;
   readonly #serving: ServingCertificate;
+  /** Encoding many certificates at once would block the event loop until requests and the Lease time out. */
+  readonly #signing = new Sequence();
   /** The UID of each cluster, by cluster key. */
   readonly #owners = new Map<string, string>();
   readonly #identities = new Map<string, OperatorIdentity & { readonly renewAtMs: number }>();
@@ -95,9 +100,9 @@ export class CertificateStore {
     const peerCa = await this.#authorities.read(scope, 'peer');
     const clientCa = await this.#authorities.read(scope, 'client');
     const peers = new Map<string, CertificateState>();
-    for (const member of holders.members) {
+    await forEachLimited(holders.members, MAX_READS, async (member) => {
       peers.set(member.name, await this.#peerState(scope, member, peerCa));
-    }
+    });
     const running = holders.members.filter((one) => holders.live.has(`StatefulSet/${one.name}`));
     const context = spec?.tlsEnabled === true ? { ...scope, spec } : null;
     return {
@@ -153,7 +158,7 @@ export class CertificateStore {
     const kept = this.#identities.get(cluster);
     // The bundle starts with the signer, so it changes in every phase of a rotation.
     const bundle = trustBundle(ca);
-    if (kept?.ca === bundle && kept.clusterId === ca.clusterId && Date.now() < kept.renewAtMs)
+    if (kept?.tls.ca === bundle && kept.clusterId === ca.clusterId && Date.now() < kept.renewAtMs)
       return kept;
     const pair = await issue({
       ca: ca.current,
@@ -162,7 +167,8 @@ export class CertificateStore {
       days: OPERATOR_DAYS,
     });
     const renewAtMs = Date.now() + OPERATOR_DAYS * HALF * DAY_MS;
-    const identity = { ...pair, clusterId: ca.clusterId, ca: bundle, renewAtMs };
+    const tls = { cert: pair.certificate, key: pair.key, ca: bundle };
+    const identity = { clusterId: ca.clusterId, tls, renewAtMs };
     this.#identities.set(cluster, identity);
     return identity;
   }
@@ -223,12 +229,11 @@ export class CertificateStore {
     const ca = await this.#validPeerCa(context);
     if (ca === null || member === undefined) return;
     const live = await secrets.read(context.namespace, peerTlsSecretName(context.name, name), 0);
-    const pair = await issue({
-      ca: ca.current,
-      commonName: name,
-      ...peerNames(context, member, ca),
-      replaces: secretText(live, 'tls.crt'),
-    });
+    const names = peerNames(context, member, ca);
+    const replaces = secretText(live, 'tls.crt');
+    const pair = await this.#signing.run(() =>
+      issue({ ca: ca.current, commonName: name, ...names, replaces }),
+    );
     const manifest = peerTlsSecret(context, member, { ...pair, ca: trustBundle(ca) });
     secrets.wrote((await applier.apply(manifest, live ?? undefined, ownedBy(context.uid))).object);
   }

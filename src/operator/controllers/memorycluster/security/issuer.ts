@@ -229,9 +229,9 @@ function omittedNames(
   { certificate }: PemIdentity,
   names: readonly string[],
 ): IssuerProblem | null {
-  const info = inspect(certificate);
+  const dnsNames = new Set(inspect(certificate).dnsNames);
   const omitted = names
-    .filter((name) => !isNamed(info, name))
+    .filter((name) => !isNamed(dnsNames, name))
     .map((name) => name.replace(/^any-0\./, '*.'));
   if (omitted.length === 0) return null;
   return { reason: 'IssuerRefused', message: `the issuer omitted ${truncatedList(omitted)}` };

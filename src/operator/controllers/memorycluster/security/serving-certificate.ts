@@ -262,14 +262,15 @@ function presented(
 ): Certificates['shown'] {
   if (expiryMs(certificate) === 0) return null;
   const info = inspect(certificate);
+  const dnsNames = new Set(info.dnsNames);
   const hosts = memberDnsNames(context, running);
   const signer = signerOf(certificate, ca);
   const named = (): readonly string[] =>
     running
       .map(({ name }) => name)
-      .filter((name) => isNamed(info, memberServiceHost(context, name)));
+      .filter((name) => isNamed(dnsNames, memberServiceHost(context, name)));
   return {
-    namesMembers: hosts.length > 0 && hosts.every((host) => isNamed(info, host)),
+    namesMembers: hosts.length > 0 && hosts.every((host) => isNamed(dnsNames, host)),
     notAfter: info.notAfter.toISOString(),
     ...(context.spec.tls.issuerRef === undefined ? {} : { named: named() }),
     ...(signer === null ? {} : { caNotAfter: new Date(expiryMs(signer)).toISOString() }),

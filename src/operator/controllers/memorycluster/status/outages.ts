@@ -48,13 +48,14 @@ export function outagesOf(
   silent: ReadonlyMap<string, KubeObject>,
   nodes: Nodes,
 ): readonly Outage[] {
+  let liveZones: ReadonlySet<string> | undefined;
   return [...silent].flatMap(([member, pod]): Outage[] => {
     const name = stringAt(pod, 'spec', 'nodeName');
     const node = nodes.get(name);
     if (node === undefined || !isDown(node)) return [];
     const { zone } = node;
-    const isZone =
-      zone !== '' && [...nodes.values()].every((other) => other.zone !== zone || isDown(other));
+    liveZones ??= new Set(nodes.values().flatMap((other) => (isDown(other) ? [] : [other.zone])));
+    const isZone = zone !== '' && !liveZones.has(zone);
     return [isZone ? { member, kind: 'zone', name: zone } : { member, kind: 'node', name }];
   });
 }

@@ -26,6 +26,7 @@ import { primaryHost } from '#control/resources/services.ts';
 import { shardName } from '#control/topology/members.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import { isReshaping } from '#control/topology/shard.ts';
+import { findNamed } from '#control/status/find-named.ts';
 import { shardStatus } from '#control/status/shards.ts';
 import { reportCertificates } from './certificates.ts';
 import { evaluateConditions, ready, unreadable } from './conditions.ts';
@@ -191,7 +192,7 @@ function reportShard(
   shard: ShardView,
   outdated: ReadonlySet<string>,
 ): ShardStatus {
-  const before = facts.previous?.shards.find(({ name }) => name === shard.name)?.members;
+  const before = findNamed(facts.previous?.shards, shard.name)?.members;
   return shardStatus(facts, shard, ({ name, state }) => {
     const zone =
       view.observed.members.get(name)?.pod?.zone || before?.find((one) => one.name === name)?.zone;
@@ -214,7 +215,7 @@ function lastFailover(
 ): MemoryClusterStatus['lastFailover'] {
   const { previous, members } = view.observed;
   for (const shard of shards) {
-    const was = previous?.shards.find(({ name }) => name === shard.name)?.primary;
+    const was = findNamed(previous?.shards, shard.name)?.primary;
     if (was === undefined || shard.primary === undefined || was === shard.primary) continue;
     const old = members.get(was);
     const isPlanned = isHealthy(old) || hasFullDisk(old) || old?.pod?.deleting === true;

@@ -238,12 +238,16 @@ export function serving(input: ClusterInput = {}, revision = 1): Observed {
     ),
   };
   const { status, actions } = plan(formed, NOW);
-  const peers = actions.find((action) => action.type === 'put-peers');
+  const hashes = new Map(
+    actions.flatMap((action) =>
+      action.type === 'put-peers' ? [[action.member, action.hash]] : [],
+    ),
+  );
   const withHints = [...formed.members.values()].map((observedMember): [string, ObservedMember] => [
     observedMember.name,
     {
       ...observedMember,
-      peersHash: peers?.type === 'put-peers' ? peers.hash : '',
+      peersHash: hashes.get(observedMember.name) ?? '',
       pod: observedMember.pod && {
         ...observedMember.pod,
         ready: true,
