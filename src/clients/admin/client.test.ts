@@ -205,3 +205,26 @@ test.each([
   });
   await expect(client(port).readLog(0, 1)).rejects.toMatchObject({ code });
 });
+
+test('a connection is reused after a short list of peers, and closed after a long one', async () => {
+  const sockets = new Set<unknown>();
+  const port = await serve((request, response) => {
+    sockets.add(request.socket);
+    request.resume().on('end', () => response.end());
+  });
+  const peer = {
+    name: 'm',
+    shard: '0001',
+    kind: 'log',
+    host: 'h',
+    peerPort: 1,
+    clientPort: 2,
+  } as const;
+  const made = client(port);
+  const counts: number[] = [];
+  for (const length of [3, 750, 3]) {
+    await made.putPeers(Array.from({ length }, () => peer));
+    counts.push(sockets.size);
+  }
+  expect(counts).toEqual([1, 1, 2]);
+});

@@ -384,7 +384,11 @@ export class NodeClient {
       headers:
         body === null || payload === null
           ? {}
-          : { 'content-type': body.type, 'content-length': payload.length },
+          : {
+              'content-type': body.type,
+              'content-length': payload.length,
+              ...closing(body, payload),
+            },
     };
     try {
       options.agent = this.#agent ??= this.#createAgent();
@@ -423,6 +427,14 @@ function snapshotFileOf(json: unknown): SnapshotFile {
     term: numberIn(file, 'term'),
     sizeBytes: numberIn(file, 'sizeBytes'),
   };
+}
+
+/**
+ * A TLS socket keeps a buffer as large as its largest write. The operator sends each member a list of all members, so
+ * its idle connections would hold memory that is quadratic in the size of the cluster.
+ */
+function closing({ type }: Body, payload: Uint8Array): { connection?: 'close' } {
+  return type === 'application/json' && payload.length > 16_384 ? { connection: 'close' } : {};
 }
 
 function payloadOf(body: Body): Uint8Array {
