@@ -187,7 +187,8 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
   ),
   ready: text('The number of serving shards out of all shards.', word),
   selector: text('Selects the replicas of one shard, for the scale subresource.', reference),
-  shards: present(listByKey('The shards.', shard, { mapKey: 'name', maxItems: 500 })),
+  // With a key, the API server would store managed fields for each member, which doubles the size of the object.
+  shards: present(list('The shards.', shard, 500)),
   acl: object('The applied ACL.', {
     name: required(text('The name of the ACL.', word)),
     appliedRevision: required(

@@ -2174,9 +2174,7 @@ spec:
                   description: The shards.
                   type: array
                   maxItems: 500
-                  x-kubernetes-list-type: map
-                  x-kubernetes-list-map-keys:
-                    - name
+                  x-kubernetes-list-type: atomic
                   items:
                     description: A shard.
                     type: object
