@@ -30,6 +30,8 @@ import { PodFailureFinder } from './status/pod-failures.ts';
 
 /** Maximum rounds in one reconcile. Each round advances a new cluster by one step without waiting for the caches. */
 const ROUNDS = 4;
+/** No further round starts after this time, so that the status of a large new cluster shows its progress. */
+const ROUNDS_MS = 2000;
 const SOON_MS = 50;
 
 export class MemoryClusterController {
@@ -77,6 +79,7 @@ export class MemoryClusterController {
       return null;
     }
     const ran = this.#ranFor(key, object);
+    const untilMs = performance.now() + ROUNDS_MS;
     for (let round = 1; ; round++) {
       const gathered = await this.#observe(key, object, release);
       const { previous } = gathered;
@@ -105,7 +108,8 @@ export class MemoryClusterController {
       // actions again.
       const actionEvents = events.filter(({ occasion }) => occasion !== undefined);
       for (const event of actionEvents) await this.#env.recorder.record(object, event);
-      if (outcome?.progressed === true && outcome.failures.length === 0 && round < ROUNDS) continue;
+      const mayRepeat = round < ROUNDS && performance.now() < untilMs;
+      if (outcome?.progressed === true && outcome.failures.length === 0 && mayRepeat) continue;
       if (finalizers !== null) {
         await this.#env.finalizers.setFinalizers('MemoryCluster', object, finalizers);
         return SOON_MS;
