@@ -78,8 +78,8 @@ securityGroups: {}
 resources:
   # The CPU and memory requests of the operator.
   requests: {cpu: 100m, memory: 256Mi}
-  # The resource limits of the operator.
-  limits: {memory: 256Mi}
+  # The resource limits of the operator. Its JavaScript heap gets five eighths of the memory.
+  limits: {memory: 512Mi}
 
 # The user and group ID of the operator and all members: a number, none or auto. With none, the platform assigns an ID
 # to each namespace, as OpenShift does (SCC restricted-v2). auto means none on OpenShift and 1000 elsewhere. Members
