@@ -5,6 +5,8 @@
  * A primary's effects form one byte stream. Parsing it gives the stream offset of the last change to each key. The
  * entries proposed to Raft map each offset to a log index. A reply depends on the offsets of all keys that its command
  * names, taken after the command has run.
+ *
+ * It also checks rule W4 at its source: no batch closes while a transaction or a script runs.
  */
 import type { ByteWriter } from '#base/bytes.ts';
 import { latin1 } from '#base/bytes.ts';
@@ -28,6 +30,7 @@ const NOTHING = -1;
 
 /** Commands that name no key and read or change all of them. */
 const WHOLE = new Set(['DBSIZE', 'FLUSHALL', 'KEYS', 'SCAN', 'RANDOMKEY', 'FLUSHDB']);
+const UNITS = new Set(['EXEC', 'EVAL']);
 const ENDS_WATCH = new Set(['EXEC', 'DISCARD', 'UNWATCH']);
 /** Commands whose arguments are all keys. */
 const MANY = new Set(['DEL', 'UNLINK', 'EXISTS', 'MGET', 'TOUCH', 'WATCH']);
@@ -36,6 +39,8 @@ const MANY = new Set(['DEL', 'UNLINK', 'EXISTS', 'MGET', 'TOUCH', 'WATCH']);
 class Stream {
   /** The bytes of the stream that are in closed batches. */
   closed = 0;
+  /** The value of `closed` when the last execution unit began. */
+  closedBeforeUnit = 0;
   /** The bytes of the open batch that have been parsed. */
   read = 0;
   /** The offset of the last change to each key. */
@@ -125,6 +130,8 @@ export class Taint {
     host.beginUnit = () => {
       this.#running = true;
       beginUnit();
+      const stream = this.#streams.get(node);
+      if (stream !== undefined) stream.closedBeforeUnit = stream.closed;
     };
     const endUnit = host.endUnit.bind(host);
     host.endUnit = (awaited) => {
@@ -163,6 +170,14 @@ export class Taint {
       finish(from, index);
       let at = NOTHING;
       const stream = this.#streams.get(node);
+      const hasRunUnit = outcome === 'other' && UNITS.has(connection.sent[finished]?.[0]);
+      if (hasRunUnit && stream !== undefined && member.state === 'primary') {
+        const isWhole = stream.closed === stream.closedBeforeUnit;
+        rule(isWhole, 'W4 an execution unit is logged in one batch', () => [
+          node.name,
+          connection.sent[finished],
+        ]);
+      }
       if (this.#running && stream !== undefined && member.state === 'primary') {
         stream.follow(member.keyspace.effects);
         at =
