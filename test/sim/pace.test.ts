@@ -20,18 +20,18 @@ function ticksOf({ member }: SimMember, during: () => void): number {
   return count;
 }
 
-test('idle members tick a tenth as often, and wake for expiry, deadlines and clients', () => {
+test('resting members tick about once a second, and wake for expiry, deadlines and clients', () => {
   const shard = new SimShard({ seed: 1, electionTimeoutMs: 400, maxStallMs: 5000 });
   const pass = (ms: number): void => shard.world.runUntil(shard.world.nowMs + ms);
   const primary = shard.ready();
   const client = shard.connect(primary);
-  pass(2000);
+  pass(3000);
   const counts = shard.members.map((node) => ticksOf(node, () => pass(10_000)));
-  expect(Math.max(...counts)).toBeLessThan(130);
-  expect(Math.min(...counts)).toBeGreaterThan(90);
-  client.command('SET', 'k', 'v', 'PX', '2345');
-  client.command('BLPOP', 'list', '1.5');
-  pass(1500 - TICK_MS);
+  expect(Math.max(...counts)).toBeLessThan(12);
+  expect(Math.min(...counts)).toBeGreaterThan(6);
+  client.command('SET', 'k', 'v', 'PX', '5345');
+  client.command('BLPOP', 'list', '4.5');
+  pass(4500 - TICK_MS);
   expect(client.replies).toEqual(['OK']);
   pass(2 * TICK_MS + ROUND_TRIP_MS);
   expect(client.replies).toEqual(['OK', null]);
@@ -43,6 +43,16 @@ test('idle members tick a tenth as often, and wake for expiry, deadlines and cli
   client.command('SET', 'k', 'v');
   pass(2 * TICK_MS + ROUND_TRIP_MS);
   expect(client.replies.at(-1)).toBe('OK');
+});
+
+test('idle members do not rest if that would use up much of max-stall-ms', () => {
+  const shard = new SimShard({ seed: 1, electionTimeoutMs: 400, maxStallMs: 2000 });
+  const pass = (ms: number): void => shard.world.runUntil(shard.world.nowMs + ms);
+  shard.ready();
+  pass(3000);
+  const counts = shard.members.map((node) => ticksOf(node, () => pass(10_000)));
+  expect(Math.max(...counts)).toBeLessThan(130);
+  expect(Math.min(...counts)).toBeGreaterThan(90);
 });
 
 test('a log member keeps the busy tick rate while it fetches a snapshot, even without writes', () => {

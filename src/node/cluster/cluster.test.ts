@@ -183,6 +183,8 @@ class GossipNetwork {
   readonly nodes = new Map<string, { map: SlotMap; gossip: Gossip; changes: number }>();
   queue: { from: string; to: string; bytes: Uint8Array }[] = [];
   readonly random: Prng;
+  /** The members that receive digests instead of summaries. */
+  readonly older = new Set<string>();
 
   constructor(count: number, random: Prng) {
     this.random = random;
@@ -191,13 +193,15 @@ class GossipNetwork {
       const map = new SlotMap();
       const node = { map, changes: 0 };
       const gossip = new Gossip({
+        shard: `shard-of-${id}`,
         map,
         random,
         intervalMs: 1000,
-        fanout: 3,
         ports: {
           send: (to, bytes) => this.queue.push({ from: id, to, bytes }),
           linked: () => ids.filter((other) => other !== id),
+          isLinked: (other) => other !== id,
+          readsSummaries: (other) => !this.older.has(other),
           changed: () => entry.changes++,
         },
       });
@@ -252,21 +256,34 @@ test('all members learn all descriptors even if most messages are lost', () => {
   const complete = (): boolean =>
     [...network.nodes.values()].every(({ map }) => map.descriptors().length === 12);
   let nowMs = 0;
-  for (; nowMs < 60_000 && !complete(); nowMs += 1000) {
+  for (; nowMs < 300_000 && !complete(); nowMs += 1000) {
     for (const { gossip } of network.nodes.values()) gossip.tick(nowMs);
     network.deliver(0.6);
   }
   expect(complete(), `seed ${seed}`).toBe(true);
 });
 
-test('without changes, each node sends only a few digests per second and no descriptors', () => {
+test('a node sends three summaries per second after a change, and later one in five seconds', () => {
   const network = new GossipNetwork(8, new Prng(seed));
   network.node(0).gossip.publish(shard('0001', []));
   network.deliver();
-  for (const { gossip } of network.nodes.values()) gossip.tick(5000);
-  expect(network.deliver()).toBe(8 * 3);
-  for (const { gossip } of network.nodes.values()) gossip.tick(5500);
-  expect(network.queue).toEqual([]);
+  const sentPerNode = Array.from({ length: 15 }, (_, second) => {
+    for (const { gossip } of network.nodes.values()) {
+      gossip.tick(1000 * second);
+      gossip.tick(1000 * second + 500);
+    }
+    for (const { bytes } of network.queue) expect(bytes).toHaveLength(5);
+    return network.deliver() / 8;
+  });
+  expect(sentPerNode.slice(0, 5)).toEqual([3, 3, 3, 3, 3]);
+  expect(sentPerNode.slice(5).reduce((sum, one) => sum + one)).toBe(2);
+});
+
+test('a member of an older version receives a digest instead of a summary', () => {
+  const network = new GossipNetwork(2, new Prng(seed));
+  network.older.add('node-1');
+  network.node(0).gossip.tick(0);
+  expect(network.queue.map(({ bytes }) => [...bytes])).toEqual([[2, 0, 0, 0, 0]]);
 });
 
 test('a new link synchronizes descriptors immediately in both directions', () => {

@@ -23,6 +23,8 @@ export interface Coverage {
 }
 
 export class SlotMap {
+  /** Increases with each change. */
+  revision = 0;
   readonly #shards = new Map<string, ShardDescriptor>();
   /** The shard that owns each slot, or null if no owner is known. */
   #owners: (ShardDescriptor | null)[] | null = null;
@@ -33,6 +35,7 @@ export class SlotMap {
     const known = this.#shards.get(descriptor.shard);
     if (known !== undefined && compareDescriptors(known, descriptor) >= 0) return false;
     this.#shards.set(descriptor.shard, descriptor);
+    this.revision++;
     this.#owners = null;
     this.#coverage = null;
     return true;

@@ -8,6 +8,10 @@
 import { ByteWriter } from '#base/bytes.ts';
 
 export const FRAME_HELLO = 0;
+/** Asks the peer to check all its links (liveness.ts). */
+export const FRAME_ALARM = 251;
+/** Has no content, so the peer only acknowledges it with a ping. */
+export const FRAME_PING_REQUEST = 252;
 /**
  * Sent instead of a hello to open a proxied client connection (proxy-handshake.ts). An empty frame of this type accepts
  * it.

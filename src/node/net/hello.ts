@@ -26,6 +26,8 @@ export interface PeerIdentity {
   readonly formatLevel: number;
   /** True if the member accepts Pub/Sub messages from peers; false for an older version. */
   readonly takesMessages: boolean;
+  /** True if the member supports silent links (`liveness.ts`) and gossip summaries; false for an older version. */
+  readonly allowsSilence: boolean;
   /**
    * The purpose of the link (`pulse` is a heartbeat link). It keeps a heartbeat link to a wrong address from replacing
    * a peer link.
@@ -55,7 +57,7 @@ export function decodeHello(
   const { protocol, clusterId, shard, memberId, name, kind, host, peerPort, clientPort } = hello;
   // Older versions omit these fields.
   const { pulsePort = 0, sentinelPort = 0, formatLevel = 0 } = hello;
-  const { takesMessages = false, link = 'peer' } = hello;
+  const { takesMessages = false, allowsSilence = false, link = 'peer' } = hello;
   if (protocol !== PEER_PROTOCOL) {
     return { refusal: `protocol ${String(protocol)}, not ${PEER_PROTOCOL}` };
   }
@@ -89,6 +91,7 @@ export function decodeHello(
       sentinelPort,
       formatLevel,
       takesMessages: takesMessages === true,
+      allowsSilence: allowsSilence === true,
       link: self.link,
     },
   };

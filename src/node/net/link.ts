@@ -4,9 +4,8 @@
  *
  * The dialing side sends its hello first. The other side replies with its own only if it accepts the link, so a link is
  * either up on both sides or closed. Frames sent during one callback usually share one write. Frames that do not fit in
- * the send queue are dropped, which Raft tolerates. A link that receives nothing for too long is closed, because TCP
- * alone would need minutes to detect a dead peer. A link reuses its write buffers, so replicating a batch creates no
- * garbage here.
+ * the send queue are dropped, which Raft tolerates. A link whose peer does not respond is closed (`liveness.ts`).
+ * A link reuses its write buffers, so replicating a batch creates no garbage here.
  *
  * Invariants for the owner's callbacks: `up` is called at most once and before any `frame`; `closed` is called exactly
  * once and last, unless the owner takes the stream with {@link Link.give}. No callback follows `give`.
@@ -16,9 +15,12 @@ import { invariant } from '#base/invariant.ts';
 import { afterCallback, beginCallback, endCallback } from '#node/io/callback-tasks.ts';
 import type { Endpoint, Stream, StreamHandler } from '#node/io/transport.ts';
 import {
+  FRAME_ALARM,
   FRAME_CLIENT,
+  FRAME_HEADER_BYTES,
   FRAME_HELLO,
   FRAME_PING,
+  FRAME_PING_REQUEST,
   FRAME_REFUSED,
   FrameReader,
   writeFrame,
@@ -26,6 +28,7 @@ import {
 import { MAX_HELLO_BYTES, decodeHello, encodeHello } from './hello.ts';
 import type { PeerIdentity } from './hello.ts';
 import { hostAndPort } from './host-and-port.ts';
+import { Liveness } from './liveness.ts';
 
 export interface LinkOptions {
   readonly stream: Stream;
@@ -49,11 +52,10 @@ export interface LinkOwner {
   up(link: Link): void;
   /** `payload` is valid only during the call. */
   frame(link: Link, type: number, payload: Uint8Array): void;
+  /** Called when the peer asks for a check of all links. */
+  alarmed(): void;
   closed(link: Link, reason: string): void;
 }
-
-/** The number of ticks without input (see {@link Link.tick}) after which a link is closed. */
-export const QUIET_TICKS = 6;
 
 /** Frames sent with {@link Link.offer} may use 1/OFFERED_SHARE of the queue. */
 const OFFERED_SHARE = 4;
@@ -88,8 +90,9 @@ export class Link implements StreamHandler {
   #scheduled = false;
   /** If true, the stream is ended after all output is written. */
   #refusing = false;
-  #quietTicks = 0;
-  #sentSinceTick = false;
+  readonly #liveness = new Liveness();
+  /** The size of the pings that ended in the current input. */
+  #pingBytes = 0;
   #reason = '';
 
   constructor(options: LinkOptions, owner: LinkOwner) {
@@ -167,24 +170,31 @@ export class Link implements StreamHandler {
     return this.#stream;
   }
 
-  /**
-   * Called at regular intervals. Sends a ping if the link is idle, and closes the link if the peer has been silent for
-   * too long.
-   */
-  tick(): void {
-    if (this.#state !== 'up') return;
-    if (++this.#quietTicks > QUIET_TICKS) this.close('silent for too long');
-    else if (!this.#sentSinceTick) this.#queue(FRAME_PING, EMPTY);
-    this.#sentSinceTick = false;
+  /** Called at regular intervals. Pings or closes the link if that is due. Returns true if the link raises an alarm. */
+  tick(): boolean {
+    if (this.#state !== 'up') return false;
+    const action = this.#liveness.tick();
+    if (action === 'close') this.close('silent for too long');
+    else if (action === 'request') this.#queue(FRAME_PING_REQUEST, EMPTY);
+    else if (action === 'ping') this.#queue(FRAME_PING, EMPTY);
+    return this.#liveness.raisesAlarm;
+  }
+
+  /** Requests a ping if the link is silent. With `spreadsAlarm`, the peer checks its own links too. */
+  check(spreadsAlarm: boolean): void {
+    if (this.#state !== 'up' || this.identity?.allowsSilence !== true) return;
+    if (this.#liveness.check()) this.#queue(FRAME_PING_REQUEST, EMPTY);
+    if (spreadsAlarm) this.#queue(FRAME_ALARM, EMPTY);
   }
 
   // StreamHandler implementation.
 
   data(bytes: Uint8Array, start: number, end: number): void {
-    this.#quietTicks = 0;
+    this.#pingBytes = 0;
     this.inputBytes += end - start;
     beginCallback();
     if (!this.#reader.push(bytes, start, end)) this.close('a frame is larger than allowed');
+    this.#liveness.received(this.#pingBytes >= end - start);
     endCallback();
   }
 
@@ -209,7 +219,9 @@ export class Link implements StreamHandler {
       this.refusal = text(payload);
       this.close(`refused: ${this.refusal}`);
     } else if (this.#state === 'up') {
-      if (type !== FRAME_PING) this.#owner.frame(this, type, payload);
+      if (type < FRAME_ALARM) this.#owner.frame(this, type, payload);
+      else if (type === FRAME_PING) this.#pingBytes += FRAME_HEADER_BYTES;
+      else if (type === FRAME_ALARM) this.#owner.alarmed();
     } else if (type === FRAME_HELLO) this.#greeted(payload);
     else if (type === FRAME_CLIENT && !this.dialled) this.#owner.client(this, payload);
     else this.close('no hello');
@@ -232,13 +244,16 @@ export class Link implements StreamHandler {
     this.#reader.maxBytes = this.#options.maxFrameBytes;
     this.#state = 'up';
     this.upSinceMs = performance.now();
-    if (!this.dialled) this.#queue(FRAME_HELLO, encodeHello(this.#options.self));
+    const { self } = this.#options;
+    const { allowsSilence, shard } = hello.identity;
+    this.#liveness.isWatched = shard === self.shard || !allowsSilence || !self.allowsSilence;
+    if (!this.dialled) this.#queue(FRAME_HELLO, encodeHello(self));
     this.#owner.up(this);
   }
 
   #queue(type: number, payload: Uint8Array): void {
     writeFrame(this.#queued, type, payload);
-    this.#sentSinceTick = true;
+    if (type !== FRAME_PING) this.#liveness.sent();
     if (this.#scheduled) return;
     this.#scheduled = true;
     afterCallback(this.#flushTask);

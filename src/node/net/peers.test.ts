@@ -7,7 +7,7 @@ import { ByteWriter, utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { testTransport } from '#node/io/testing/paths.ts';
 import { Addresses } from './addresses.ts';
-import { FRAME_HEADER_BYTES, FrameReader, writeFrame } from './frames.ts';
+import { FRAME_HEADER_BYTES, FRAME_PING, FrameReader, writeFrame } from './frames.ts';
 import { encodeHello } from './hello.ts';
 import type { PeerIdentity } from './hello.ts';
 import { clusterIdOf, subjectUris } from './identity.ts';
@@ -277,6 +277,39 @@ test('an unresponsive link is closed, and an idle link is kept alive by pings', 
   await a.until(() => a.events.some((event) => event.endsWith('silent for too long')));
   expect(a.links.linked).toEqual([b.memberId]);
   expect(b.events.filter((event) => event.startsWith('down'))).toEqual([]);
+});
+
+test('a link to another shard is silent, and closes when any member misses its peer', async () => {
+  const options = { silenceMs: 600 };
+  const a = await new Member(1, options).listen();
+  const b = await new Member(2, options, { shard: '0002' }).listen();
+  a.links.setMembers([{ name: b.name, shard: '0002', host: '127.0.0.1', port: b.port }]);
+  await settled(a, b);
+  const frozen = identityOf(3, { shard: '0003' });
+  const older = identityOf(4, { shard: '0003', allowsSilence: false });
+  const received = { [frozen.name]: [] as number[], [older.name]: [] as number[] };
+  for (const [identity, port] of [
+    [frozen, a.port],
+    [frozen, b.port],
+    [older, b.port],
+  ] as const) {
+    const socket = await rawDial(port);
+    const reader = new FrameReader(10_000, (type) => {
+      received[identity.name].push(type);
+      if (identity === older) socket.write(frame(FRAME_PING, new Uint8Array(0)));
+    });
+    socket.on('data', (bytes: Buffer) => reader.push(bytes, 0, bytes.length));
+    socket.write(frame(0, encodeHello(identity)));
+  }
+  // The pings to the older member count the ticks.
+  await expect.poll(() => received[older.name].length, { timeout: 20_000 }).toBeGreaterThan(4);
+  // Each of the two members has sent its hello, and at most acknowledged the peer's.
+  expect(received[frozen.name].length).toBeLessThanOrEqual(4);
+  a.links.send(frozen.memberId, 1, utf8('unanswered'));
+  await a.until(() => !a.links.isUp(frozen.memberId));
+  await b.until(() => !b.links.isUp(frozen.memberId));
+  expect(b.links.linked).toEqual([a.memberId, older.memberId]);
+  expect(new Set(received[older.name])).toEqual(new Set([0, FRAME_PING]));
 });
 
 test('frames that overflow the queue to a member that does not read are dropped and counted', async () => {

@@ -1,5 +1,5 @@
 /**
- * Maintains one connection (link) to every other member.
+ * Maintains one connection (link) to each listed member, and to each member that dials this one.
  *
  * Both sides dial while no link is up. If two links to the same member exist, both sides apply the same rule. The newer
  * link wins if the same side dialed both, or if the older one has been up for a while (its peer may have died
@@ -14,9 +14,10 @@ import { PEER_FRAME_MESSAGE, type Peers } from '#node/shard/ports.ts';
 import { Addresses } from './addresses.ts';
 import type { PeerIdentity } from './hello.ts';
 import { hostAndPort } from './host-and-port.ts';
-import { Link, QUIET_TICKS } from './link.ts';
+import { Link } from './link.ts';
 import type { LinkOwner } from './link.ts';
 import { STORM_SOCKETS } from './listener.ts';
+import { QUIET_TICKS } from './liveness.ts';
 import { PeerStreams } from './peer-streams.ts';
 import { decodeIntroduction, type Introduction } from './proxy-handshake.ts';
 import { Target } from './target.ts';
@@ -33,7 +34,7 @@ export interface PeerLinksOptions {
   readonly tls: TlsFiles | null;
   readonly maxFrameBytes: number;
   readonly maxQueuedBytes: number;
-  /** A link on which nothing arrived for this long is closed. */
+  /** A link on which expected input is this late is closed. */
   readonly silenceMs: number;
   /** Longest time for connecting, handshake and hello. Default 2000. */
   readonly dialTimeoutMs?: number;
@@ -193,6 +194,10 @@ export class PeerLinks implements Peers, LinkOwner {
     return [...this.#links.values()].flatMap(({ identity }) => identity ?? []);
   }
 
+  identityOf(memberId: string): PeerIdentity | null {
+    return this.#links.get(memberId)?.identity ?? null;
+  }
+
   isUp(memberId: string): boolean {
     return this.#links.has(memberId);
   }
@@ -287,6 +292,10 @@ export class PeerLinks implements Peers, LinkOwner {
 
   frame(link: Link, type: number, payload: Uint8Array): void {
     if (link.identity !== null) this.#events.frame(link.identity.memberId, type, payload);
+  }
+
+  alarmed(): void {
+    for (const link of this.#links.values()) link.check(false);
   }
 
   closed(link: Link, reason: string): void {
@@ -388,7 +397,10 @@ export class PeerLinks implements Peers, LinkOwner {
   }
 
   #tick(): void {
-    for (const link of this.#links.values()) link.tick();
+    let isOverdue = false;
+    for (const link of this.#links.values()) if (link.tick()) isOverdue = true;
+    if (!isOverdue) return;
+    for (const link of this.#links.values()) link.check(true);
   }
 }
 

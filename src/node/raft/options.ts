@@ -46,6 +46,8 @@ export interface RaftOptions {
   electionTimeoutMs: number;
   /** The heartbeat interval. It should be well below `leaseFraction * electionTimeoutMs`. */
   heartbeatMs: number;
+  /** An idle member may rest (`rest.ts`). Default: false. */
+  mayRest?: boolean;
   /**
    * The lease duration as a fraction of `electionTimeoutMs`, below 1. The clock rates of two members must differ by
    * less than this factor.

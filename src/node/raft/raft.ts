@@ -22,6 +22,7 @@ import { beginGeneration } from './new-generation.ts';
 import { checkOptions, type RaftOptions, type Recovered } from './options.ts';
 import type { Ready } from './ready.ts';
 import { reconfigure } from './reconfigure.ts';
+import { restEndMs } from './rest.ts';
 import type { SnapshotMeta } from './snapshot.ts';
 
 export type { Role } from './core.ts';
@@ -179,6 +180,19 @@ export class Raft {
     } else if (core.nowMs >= core.electionDeadlineMs) {
       election.startPreVote(core);
     }
+  }
+
+  /**
+   * Takes the place of a {@link tick} on an idle member. Returns the milliseconds for which the core needs no tick,
+   * or 0 if it needs one now. Report thread heartbeats first. A resting leader may tick after {@link dueMs}.
+   */
+  rest(nowMs: number): number {
+    this.#advance(nowMs);
+    const restMs = restEndMs(this.#core) - nowMs;
+    if (restMs <= 0) return 0;
+    this.#lastTickMs = nowMs;
+    this.#wasLate = false;
+    return restMs;
   }
 
   /** Reports, directly after a {@link tick}, that there is no connection to the leader. */

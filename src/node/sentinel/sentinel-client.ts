@@ -112,6 +112,7 @@ export class SentinelClient implements ClientHandler, MemoryUser {
       if (connection.bufferedBytes > MAX_UNSENT_BYTES || this.#memory.waitIfOver()) break;
       if (count === REQUESTS_AT_ONCE) {
         sentinel.deferred.add(this);
+        sentinel.options.needsTick?.();
         break;
       }
       const read = this.#decoder.next();

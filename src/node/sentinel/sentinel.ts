@@ -23,6 +23,8 @@ export interface SentinelOptions {
   readonly server: ServerInfo;
   readonly clock: Clock;
   readonly linksDown?: () => LinksDown;
+  /** Called when a client waits for the next tick. */
+  readonly needsTick?: () => void;
   readonly primaryWaitMs: number;
   /** The memory limit for the subscriptions of all clients together. */
   readonly maxSubscriptionBytes: number;
@@ -100,6 +102,7 @@ export class Sentinel implements Clients {
   }
 
   #resumeDeferred(): void {
+    this.options.needsTick?.();
     let left = RESUMED_IN_A_TICK;
     for (const client of this.deferred) {
       if (left-- === 0) return;

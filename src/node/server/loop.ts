@@ -31,7 +31,7 @@ export class Loop {
 
   constructor(options: LoopOptions) {
     this.#options = options;
-    this.#pace = new TickInterval(options.electionTimeoutMs);
+    this.#pace = new TickInterval(options.clock, options.electionTimeoutMs);
   }
 
   /** Starts ticking. The member must exist. */
@@ -45,6 +45,11 @@ export class Loop {
     if (this.#pace.onInput()) this.#tickAfter(TICK_MS);
     this.#turnScheduled = true;
     afterInput(this.#turn);
+  }
+
+  /** Ends the member's rest, for an event that only ticks follow up. */
+  endRest(): void {
+    if (this.#pace.onEvent()) this.#tickAfter(TICK_MS);
   }
 
   /** Schedules `react` to run before more input is read. */
@@ -75,13 +80,16 @@ export class Loop {
   readonly #tick = (): void => {
     const member = this.#options.member();
     if (member === null) return;
-    const { clock, ticked } = this.#options;
-    const nowMs = clock.monotonicMs();
-    member.tick();
-    ticked(member, nowMs);
-    const restMs = this.#pace.next(member, clock.monotonicMs());
+    let delayMs = this.#pace.extendRest(member);
+    if (delayMs === 0) {
+      const { clock, ticked } = this.#options;
+      const nowMs = clock.monotonicMs();
+      member.tick();
+      ticked(member, nowMs);
+      delayMs = this.#pace.next(member);
+    }
     // Round up, because timers count whole milliseconds and one that fires slightly early would need a second timer.
-    this.#tickAfter(restMs > TICK_MS ? Math.ceil(restMs) + 1 : restMs);
+    this.#tickAfter(delayMs === TICK_MS ? delayMs : Math.ceil(delayMs) + 1);
   };
 
   readonly #turn = (): void => {
@@ -104,5 +112,6 @@ export class Loop {
     const { ranges } = member.ownership;
     member.react();
     if (ranges !== member.ownership.ranges) this.#options.slotsChanged(member);
+    if (this.#pace.onReaction(member)) this.#tickAfter(TICK_MS);
   };
 }

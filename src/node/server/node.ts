@@ -40,6 +40,7 @@ import { memberOptionsOf, raftOptionsOf } from '#node/shard/configure.ts';
 import type { Directory } from '#node/shard/directory.ts';
 import { Member } from '#node/shard/member.ts';
 import type { MemberOptions, ProcessInfo } from '#node/shard/options.ts';
+import { PEER_FRAME_SNAPSHOT } from '#node/shard/ports.ts';
 import { Ownership } from '#node/shard/slots/ownership.ts';
 import { ExternalPort } from './external-port.ts';
 import { GcMonitor } from './gc-monitor.ts';
@@ -140,6 +141,7 @@ export class Node implements AdminNode {
       log,
       hostedProgram: () => this.#probes.workerSpec(),
       mapChanged: () => this.#loop.wakeAtOnce(),
+      shardChanged: () => this.#loop.endRest(),
       frame: (from, frameType, payload) => this.#frame(from, frameType, payload),
       client: (origin, take) =>
         this.#clients === null
@@ -256,6 +258,8 @@ export class Node implements AdminNode {
   }
 
   get snapshotFiles(): AdminNode['snapshotFiles'] {
+    // A transfer follows, and ticks collect its garbage.
+    this.#loop.endRest();
     return this.#storage.snapshots;
   }
 
@@ -400,6 +404,7 @@ export class Node implements AdminNode {
       memberId: this.memberId,
       map: this.#peers.map,
       linksDown: () => this.#peers.linksDown,
+      needsTick: () => this.#loop.endRest(),
       tls: this.#clientTls,
       clock,
       log: this.#logger,
@@ -429,6 +434,7 @@ export class Node implements AdminNode {
   }
 
   #frame(from: string, frameType: number, payload: Uint8Array): void {
+    if (frameType === PEER_FRAME_SNAPSHOT) this.#loop.endRest();
     try {
       this.member?.receive(from, frameType, payload);
     } catch (error) {

@@ -18,6 +18,7 @@ export function ownIdentity(options: Options, clusterId: string, memberId: strin
     sentinelPort: sentinelPortOf(options),
     formatLevel: FORMAT_LEVEL,
     takesMessages: true,
+    allowsSilence: true,
     link: 'peer',
   };
 }

@@ -10,6 +10,7 @@ import { Prng } from '#base/prng.ts';
 import type { BootstrapRecord, PeerHint } from '#protocol/admin/wire.ts';
 import { type Endpoint, endpointOf } from '#protocol/slots/descriptor.ts';
 import { Gossip } from '#node/cluster/gossip.ts';
+import { membersToDial } from '#node/cluster/link-plan.ts';
 import { SlotMap } from '#node/cluster/slot-map.ts';
 import type { Options } from '#protocol/config/options.ts';
 import {
@@ -17,6 +18,7 @@ import {
   type HeartbeatEvent,
   HeartbeatThread,
 } from '#node/net/heartbeat/heartbeat.ts';
+import { HEARTBEATS_PER_TIMEOUT } from '#node/net/heartbeat/heartbeat-side.ts';
 import type { Transport } from '#node/io/transport.ts';
 import type { PeerIdentity } from '#node/net/hello.ts';
 import { type PeerEvents, PeerLinks } from '#node/net/peers.ts';
@@ -30,14 +32,9 @@ import { PEER_FRAME_GOSSIP } from '#node/shard/ports.ts';
 import type { Ownership } from '#node/shard/slots/ownership.ts';
 
 /** What bootstrap records and hints have in common. */
-type Reachable = Pick<PeerHint, 'name' | 'host' | 'address' | 'peerPort'> & {
+type Reachable = Pick<PeerHint, 'name' | 'kind' | 'host' | 'address' | 'peerPort'> & {
   readonly shard?: string;
 };
-
-/** Heartbeats per election timeout. Four are enough, because a dedicated thread is rarely late. */
-const HEARTBEATS_PER_TIMEOUT = 4;
-/** The number of members that receive a gossip digest in each interval. */
-const GOSSIP_FANOUT = 3;
 
 export interface PeerNetworkOptions {
   readonly self: PeerIdentity;
@@ -46,6 +43,8 @@ export interface PeerNetworkOptions {
   readonly tls: TlsFiles | null;
   /** Called when gossip has changed the slot map. */
   readonly mapChanged: () => void;
+  /** Called when a link within the shard, its addresses or its descriptor have changed, which ticks follow up. */
+  readonly shardChanged: () => void;
   readonly clientTls: boolean;
   readonly log: Logger;
   /** Returns the probe server's setup, which also runs on the heartbeat thread. */
@@ -65,8 +64,6 @@ export class PeerNetwork {
   readonly heartbeat: HeartbeatThread;
   readonly map = new SlotMap();
   linksDown: LinksDown = NO_LINKS_DOWN;
-  /** The monotonic time of the last tick. */
-  #nowMs = 0;
   readonly #options: PeerNetworkOptions;
   readonly #gossip: Gossip;
   /** The directory revision and the membership that were last sent to the heartbeat thread. */
@@ -97,7 +94,8 @@ export class PeerNetwork {
         linkUp: (identity) => this.#linkUp(identity),
         linkDown: (memberId, reason) => {
           log.info({ memberId, reason }, 'peer link down');
-          this.linksDown = new Map(this.linksDown).set(memberId, this.#nowMs);
+          this.linksDown = new Map(this.linksDown).set(memberId, performance.now());
+          if (this.nameOf(memberId) !== '') given.shardChanged();
           this.proxiedConnections.lost(memberId);
           given.lost(memberId);
         },
@@ -108,14 +106,19 @@ export class PeerNetwork {
     this.proxiedConnections = new ProxiedConnections(this.links);
     this.heartbeat = newHeartbeatThread(given);
     this.#gossip = new Gossip({
+      shard: given.self.shard,
       map: this.map,
       random: new Prng(randomInt(2 ** 32)),
       intervalMs: options.gossipMs,
-      fanout: GOSSIP_FANOUT,
       ports: {
         send: (memberId, bytes) => this.links.send(memberId, PEER_FRAME_GOSSIP, bytes),
         linked: () => this.links.linked,
-        changed: () => this.#options.mapChanged(),
+        isLinked: (memberId) => this.links.isUp(memberId),
+        readsSummaries: (memberId) => this.links.identityOf(memberId)?.allowsSilence === true,
+        changed: ({ shard }) => {
+          if (shard === given.self.shard) given.shardChanged();
+          given.mapChanged();
+        },
       },
     });
   }
@@ -169,20 +172,21 @@ export class PeerNetwork {
     return self && endpointOf(self, listener);
   }
 
-  /** Dials all members in the bootstrap record and in `hints`. Hints take precedence. */
+  /** Dials the members in the bootstrap record and in `hints` that this member needs. Hints take precedence. */
   use(hints: readonly PeerHint[]): void {
     const { self } = this.#options;
-    const targets = new Map<string, PeerTarget>();
+    const targets = new Map<string, PeerTarget & Pick<PeerHint, 'kind'>>();
     const voters: readonly Reachable[] = this.#record?.voters ?? [];
     for (const one of [...voters, ...hints]) {
-      const { name, shard = self.shard, host, address, peerPort: port } = one;
-      if (name !== self.name) targets.set(name, { name, shard, host, address, port });
+      const { name, shard = self.shard, kind, host, address, peerPort: port } = one;
+      if (name !== self.name) targets.set(name, { name, shard, kind, host, address, port });
     }
     this.#addresses.clear();
     for (const { name, shard, host, address } of targets.values()) {
       if (shard === self.shard) this.#addresses.set(name, { host, address });
     }
-    this.links.setMembers([...targets.values()]);
+    this.links.setMembers(membersToDial(self, [...targets.values()]));
+    this.#options.shardChanged();
     const assigned = new Map<string, ClientAddresses>();
     for (const { name, shard, clientHost: host, external } of hints) {
       if (shard === self.shard) assigned.set(name, { host, external: external?.address });
@@ -196,7 +200,6 @@ export class PeerNetwork {
 
   /** Publishes changes to this shard if this member leads it, runs gossip, and updates the heartbeat thread. */
   tick(raft: Raft, nowMs: number): void {
-    this.#nowMs = nowMs;
     this.publish(raft, nowMs);
     this.#gossip.tick(nowMs);
     this.#updateHeartbeatThread(raft);
@@ -231,7 +234,10 @@ export class PeerNetwork {
     const { log, self } = this.#options;
     log.info({ memberId: identity.memberId, peer: identity.name }, 'peer link up');
     this.linksDown = new Map([...this.linksDown].filter(([id]) => id !== identity.memberId));
-    if (identity.shard === self.shard) this.#directory?.learn(identity);
+    if (identity.shard === self.shard) {
+      this.#directory?.learn(identity);
+      this.#options.shardChanged();
+    }
     this.#gossip.linkUp(identity.memberId);
   }
 }

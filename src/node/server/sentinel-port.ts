@@ -33,6 +33,7 @@ export interface SentinelPortOptions {
   readonly memberId: string;
   readonly map: SlotMap;
   readonly linksDown: () => LinksDown;
+  readonly needsTick: () => void;
   readonly tls: TlsFiles | null;
   readonly clock: Clock;
   readonly log: Logger;
@@ -63,6 +64,7 @@ export class SentinelPort {
     this.#log = log;
     this.#sentinel = new Sentinel({
       linksDown,
+      needsTick: given.needsTick,
       name: options.cluster,
       server: { engine: engineOf(options.engine, options.engineVersion), self: memberId, port },
       clock,

@@ -10,6 +10,7 @@ import type { EncodingLimits } from '#storage/keyspace/encodings.ts';
 import type { RaftOptions } from '#node/raft/options.ts';
 import { PUSH_LIMITS } from '#node/session/push/push-queue.ts';
 import type { MemberLimits, MemberOptions } from './options.ts';
+import { mayRest } from './tick-interval.ts';
 import type { Ownership } from './slots/ownership.ts';
 
 const MIB = 1024 * 1024;
@@ -107,6 +108,7 @@ export function raftOptionsOf(
   return {
     electionTimeoutMs: options.electionTimeoutMs,
     heartbeatMs: options.heartbeatMs,
+    mayRest: mayRest(options),
     leaseFraction: options.leasePercent / 100,
     standDelayMs: options.standDelayMs,
     maxAppendBytes: options.maxAppendBytes,

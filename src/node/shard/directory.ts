@@ -60,6 +60,8 @@ export interface DirectoryOptions {
 
 /** The interval between checks of which members are online. Changes of term, members or slots are seen immediately. */
 const CHECK_MS = 100;
+/** The gap between ticks that counts as a pause, as a fraction of `offlineMs`. A resting member has shorter gaps. */
+const PAUSE_FRACTION = 0.75;
 
 export class Directory {
   /** Increases with each update. */
@@ -133,7 +135,8 @@ export class Directory {
 
   /** The new descriptor if this member leads and something has changed since the last one. Call it at each tick. */
   changed(raft: Raft, nowMs: number): ShardDescriptor | null {
-    if (nowMs - this.#tickedAtMs > this.#options.offlineMs / 2) this.#resumedAtMs = nowMs;
+    if (nowMs - this.#tickedAtMs > this.#options.offlineMs * PAUSE_FRACTION)
+      this.#resumedAtMs = nowMs;
     this.#tickedAtMs = nowMs;
     if (raft.role !== 'leader') {
       this.#published = '';

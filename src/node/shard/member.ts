@@ -223,6 +223,11 @@ export class Member implements MemberState {
     this.turn();
   }
 
+  /** Takes the place of a tick on a resting member: exchanges the latest times with the heartbeat thread. */
+  checkHeartbeats(): void {
+    this.#heartbeat.tick(this.leaderContactMs);
+  }
+
   /** Returns the time until this member must expire the next key or field; Infinity for never. */
   expiresInMs(nowMs: number): number {
     if (!this.gate.allows('deletion', nowMs)) return Infinity;

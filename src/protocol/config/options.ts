@@ -287,7 +287,8 @@ const TIMING = {
     default: 1000,
     min: 50,
     max: 60_000,
-    description: 'How often the slot map is compared with a few random members.',
+    description:
+      'How often the slot map is compared with a few random members after a change. Without changes, it is compared with one member in every fifth interval.',
   }),
   peerSilenceMs: numberOption({
     unit: 'ms',
@@ -295,7 +296,7 @@ const TIMING = {
     min: 200,
     max: 600_000,
     description:
-      'Time without incoming data after which a peer link is reconnected. Keep it above max-stall-ms, or a busy member is treated as down.',
+      'Time without expected data after which a peer link is reconnected. Keep it above max-stall-ms, or a busy member is treated as down.',
   }),
   livenessSilenceMs: numberOption({
     unit: 'ms',

@@ -33,10 +33,11 @@ export class SimHeartbeatThreads {
   static of(
     world: World,
     under: SimNetwork,
-    { electionTimeoutMs = 200, maxStallMs }: { electionTimeoutMs?: number; maxStallMs?: number },
+    options: { electionTimeoutMs?: number; maxStallMs?: number; threadHeartbeats?: number },
   ): SimHeartbeatThreads | null {
+    const { electionTimeoutMs = 200, maxStallMs, threadHeartbeats = 8 } = options;
     if (maxStallMs === undefined) return null;
-    const heartbeatMs = electionTimeoutMs / 8;
+    const heartbeatMs = electionTimeoutMs / threadHeartbeats;
     return new SimHeartbeatThreads(world, under, { electionTimeoutMs, heartbeatMs, maxStallMs });
   }
 

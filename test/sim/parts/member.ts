@@ -61,8 +61,8 @@ export class SimMember {
     this.id = id;
     this.name = name;
     this.kind = kind;
-    this.pace = new TickInterval(electionTimeoutMs);
     this.clock = new SimClock(world, 1);
+    this.pace = new TickInterval(this.clock, electionTimeoutMs);
     this.disk = new SimDisk(world, this.clock);
   }
 

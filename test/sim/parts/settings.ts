@@ -20,6 +20,15 @@ export const LIMITS: MemberLimits = {
   snapshotRestPercent: 0,
 };
 
+export const RAFT_SETTINGS = {
+  leaseFraction: 0.8,
+  standDelayMs: 100,
+  maxAppendBytes: 1 << 18,
+  maxInFlightBytes: 4 << 20,
+  // The cache is small, so that entry memory is reused many times.
+  maxCachedBytes: 1 << 10,
+};
+
 export const SESSION_LIMITS: SessionLimits = {
   bulkBytes: 1 << 29,
   queryBufferBytes: 1 << 30,

@@ -23,6 +23,7 @@ import type { MemberLimits } from '#node/shard/options.ts';
 import { PEER_FRAME_MESSAGE, type Peers } from '#node/shard/ports.ts';
 import type { Settings } from '#storage/feed/payload.ts';
 import { Ownership } from '#node/shard/slots/ownership.ts';
+import { mayRest } from '#node/shard/tick-interval.ts';
 import { testPlatform } from '#engine/vectors/testing/platform.ts';
 import { SimConnection } from '../clients/client.ts';
 import { describe, newId } from '../naming.ts';
@@ -32,7 +33,7 @@ import { SimHeartbeatThreads } from './heartbeat.ts';
 import { openViaIoThread } from './io-thread.ts';
 import { type Kind, SimMember } from './member.ts';
 import { SimNetwork } from './network.ts';
-import { LIMITS, PROCESS, SESSION_LIMITS } from './settings.ts';
+import { LIMITS, PROCESS, RAFT_SETTINGS, SESSION_LIMITS } from './settings.ts';
 import { World } from './world.ts';
 
 const COMMAND_INDEX = new CommandIndex(COMMANDS);
@@ -85,6 +86,8 @@ export interface ShardOptions {
   readonly formatLevel?: number;
   /** If set, members have a heartbeat thread that covers stalls of up to this length. */
   readonly maxStallMs?: number;
+  /** The number of that thread's heartbeats in an election timeout. Defaults to 8. */
+  readonly threadHeartbeats?: number;
   /** Returns the initial snapshot for these voters, at index 1 and term 1. By default the shard starts empty. */
   readonly begin?: (voters: readonly string[]) => Uint8Array;
   /** The shard's part in a cluster of several shards. By default it is the only shard. */
@@ -369,6 +372,7 @@ export class SimShard {
   #member(node: SimMember, generation: number): Member {
     const { world } = this;
     const limits = { ...LIMITS, ...this.options.limits };
+    const { maxStallMs = 0 } = this.options;
     const map = new SlotMap();
     map.apply(this.#descriptor);
     this.#maps.set(map, node);
@@ -387,12 +391,8 @@ export class SimShard {
           random: new Prng(world.random.uint32()),
           electionTimeoutMs: this.#electionTimeoutMs,
           heartbeatMs: this.#electionTimeoutMs / 8,
-          leaseFraction: 0.8,
-          standDelayMs: 100,
-          maxAppendBytes: 1 << 18,
-          maxInFlightBytes: 4 << 20,
-          // The cache is small, so that entry memory is reused many times.
-          maxCachedBytes: 1 << 10,
+          mayRest: mayRest({ ...limits, electionTimeoutMs: this.#electionTimeoutMs, maxStallMs }),
+          ...RAFT_SETTINGS,
           reader: node.disk,
           freeBytes: () => node.disk.freeBytes,
           votePort: NO_HEARTBEAT_THREAD,
@@ -519,10 +519,15 @@ export class SimShard {
     const number = ++node.nextTick;
     this.world.after(delayMs, () => {
       const tick = (member: Member): void => {
+        const restMs = node.pace.extendRest(member);
+        if (restMs > 0) {
+          this.#tick(node, generation, restMs);
+          return;
+        }
         member.tick();
         node.clockInDoubt = false;
         if (member.raft.role !== 'leader') node.suspendedUndetected = false;
-        this.#tick(node, generation, node.pace.next(member, node.clock.monotonicMs()));
+        this.#tick(node, generation, node.pace.next(member));
       };
       if (number === node.nextTick) this.deliver(node, generation, tick, true);
     });
@@ -565,6 +570,7 @@ export class SimShard {
       this.deliver(node, generation, (member) => {
         node.reactionScheduled = false;
         member.react();
+        if (node.pace.onReaction(member)) this.#tick(node, generation, TICK_MS);
       });
     });
   }

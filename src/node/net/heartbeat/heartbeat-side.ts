@@ -30,6 +30,9 @@ import {
 } from './cell.ts';
 import { MAX_STALL_FACTOR, type CpuWait, StallDetector } from './stall.ts';
 
+/** Heartbeats per election timeout. Three are enough, because a dedicated thread is rarely late. */
+export const HEARTBEATS_PER_TIMEOUT = 3;
+
 export interface HeartbeatTiming {
   /** The minimum election timeout, which is the duration of the promise made by an acknowledgment. */
   readonly electionTimeoutMs: number;

@@ -99,7 +99,7 @@ async function serve({ program, data, port: ownPort }: HostedProgram): Promise<v
 }
 
 function beat(): void {
-  nextBeat = side.leads ? setTimeout(beat, timing.heartbeatMs) : null;
+  nextBeat = side.leads ? (nextBeat?.refresh() ?? setTimeout(beat, timing.heartbeatMs)) : null;
   const next = side.beat(msSince(epochNs));
   if (next === null) return;
   const bytes = encodeBeat(next);

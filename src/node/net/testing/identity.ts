@@ -18,6 +18,7 @@ export function identityOf(number: number, own: Partial<PeerIdentity> = {}): Pee
     sentinelPort: 0,
     formatLevel: 1,
     takesMessages: true,
+    allowsSilence: true,
     link: 'peer',
     ...own,
   };

@@ -18,6 +18,9 @@ const PROBE_BYTES = 16 * 1024;
 /** The core resumes heartbeats if no thread heartbeat is acknowledged for this fraction of an election timeout. */
 const THREAD_HEARTBEAT_SILENCE = 0.5;
 
+/** The interval between the heartbeats of a leader that may rest (`../rest.ts`), in election timeouts. */
+export const RESTING_TIMEOUTS = 2.5;
+
 const NO_PAYLOAD = new Uint8Array(0);
 const NO_ENTRIES: readonly Entry[] = [];
 
@@ -76,16 +79,20 @@ export function endDeferralIfDue(core: Core, leadership: Leadership): void {
 }
 
 /**
- * Returns when the next heartbeats are due. They are sent only once per election timeout while they carry no new
+ * Returns when the next heartbeats are due. They are at least an election timeout apart while they carry no new
  * information (every follower has the entire log and the commit index) and thread heartbeats renew the lease.
  */
 export function heartbeatDueMs(core: Core, leadership: Leadership): number {
-  const { electionTimeoutMs, heartbeatMs } = core.options;
-  const pauseMs = isQuiescent(core, leadership) ? electionTimeoutMs : heartbeatMs;
-  return leadership.heartbeatSentMs + pauseMs;
+  const { electionTimeoutMs, heartbeatMs, mayRest } = core.options;
+  if (!isQuiescent(core, leadership)) return leadership.heartbeatSentMs + heartbeatMs;
+  return leadership.heartbeatSentMs + electionTimeoutMs * (mayRest === true ? RESTING_TIMEOUTS : 1);
 }
 
-function isQuiescent({ log, nowMs, options }: Core, { followers, lease }: Leadership): boolean {
+/** Returns true if the core's heartbeats would only duplicate those of the heartbeat thread. */
+export function isQuiescent(
+  { log, nowMs, options }: Core,
+  { followers, lease }: Leadership,
+): boolean {
   if (log.commitIndex < log.lastIndex || !lease.valid(nowMs)) return false;
   const silenceCutoffMs = nowMs - THREAD_HEARTBEAT_SILENCE * options.electionTimeoutMs;
   for (const { match, sentCommit, threadHeartbeatSentMs, readersUntilMs } of followers) {
