@@ -14,6 +14,7 @@ import { inMemory } from '#bench/servers/peers.ts';
 import { request } from '#bench/servers/request.ts';
 import { type Server, startAll, stopAll } from '#bench/servers/server.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
+import { clusterTables, OPERATOR_POLL_MS } from './idle-cluster.ts';
 
 /** The request that client `number` sends. Each request produces at least one reply. */
 const CLIENT_KINDS: Readonly<Record<string, (number: number) => string>> = {
@@ -22,6 +23,7 @@ const CLIENT_KINDS: Readonly<Record<string, (number: number) => string>> = {
   blocked: (number) => `PING\r\nBLPOP list:${number} 0\r\n`,
 };
 const ALONE = 'alone';
+const CLUSTER = 'cluster';
 const NAMES = [ALONE, ...Object.keys(CLIENT_KINDS)];
 const CLIENTS = 10_000;
 const AT_A_TIME = 100;
@@ -30,13 +32,20 @@ const SETTLE_MS = 30_000;
 /** In the order of a server's processes. */
 const ROLES = ['primary', 'replica', 'log member'];
 
-export const idle: Group = { name: 'idle', usual: NAMES, all: NAMES, comparesBuilds: true, run };
+export const idle: Group = {
+  name: 'idle',
+  usual: NAMES,
+  all: [...NAMES, CLUSTER],
+  comparesBuilds: true,
+  run,
+};
 
 async function run(context: GroupContext): Promise<string> {
   const tables = context.cases.includes(ALONE) ? [await aloneTable(context)] : [];
+  if (context.cases.includes(CLUSTER)) tables.push(await clusterTables(context));
   const count = scaled(CLIENTS, context.settings);
   const rows: string[][] = [];
-  for (const name of context.cases.filter((one) => one !== ALONE)) {
+  for (const name of context.cases.filter((one) => one in CLIENT_KINDS)) {
     rows.push(...(await clientRows(context, name, count)));
   }
   const title = `${count.toLocaleString('en')} clients`;
@@ -46,7 +55,10 @@ async function run(context: GroupContext): Promise<string> {
 }
 
 async function aloneTable({ directory, peers, settings, baseline }: GroupContext): Promise<string> {
-  const ours = withBaseline([{ title: 'Holdfast', voters: 3, durability: 'sync' }], baseline);
+  const ours = withBaseline(
+    [{ title: 'Holdfast', voters: 3, durability: 'sync', watchMs: OPERATOR_POLL_MS }],
+    baseline,
+  );
   const servers = await startAll<Server>(
     [...ours.map(holdfast), ...peers.map(inMemory)],
     `${directory}/${ALONE}`,

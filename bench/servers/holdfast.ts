@@ -16,6 +16,7 @@ export interface HoldfastServer extends Server {
   readonly metricsPort: number;
   /** When the present process of this member was started, by `performance.now()`. */
   startedMs(name: string): number;
+  pidOf(name: string): number;
   /** Returns the PID of the member with this client port. */
   pidAt(clientPort: number): number;
   /** The files of the certificate that the server presents to clients. */
@@ -43,6 +44,10 @@ export interface HoldfastOptions {
   readonly access?: { readonly users: readonly UserSetting[]; readonly tokenTrust: TokenTrust };
   /** Additional member options. */
   readonly nodeOptions?: Partial<Options>;
+  /** Default 1. The server's port and primary are those of the first shard. */
+  readonly shards?: number;
+  /** The interval at which local mode polls the members' status; default 500. */
+  readonly watchMs?: number;
   /** The member program of another build. */
   readonly memberProgram?: string;
   /** Added to each disk write and to each round trip between members. If set, the members load `slow-disk.ts`. */
@@ -102,6 +107,8 @@ async function start(options: HoldfastOptions, directory: string): Promise<Holdf
     basePort: 0,
     nodeOptions,
     memberProgram: options.memberProgram,
+    readyWithinMs: 60_000 + 10_000 * (options.shards ?? 0),
+    ...(options.watchMs !== undefined && { watchMs: options.watchMs }),
     ...(network && { hostFor: (from, to) => network.hostFor(from, to) }),
     onEvent: (event) => {
       if (event.type === 'started') {
@@ -135,6 +142,7 @@ async function start(options: HoldfastOptions, directory: string): Promise<Holdf
         const at = cluster.members().find(({ ports }) => ports.client === port);
         return pids.get(at?.name ?? '') ?? 0;
       },
+      pidOf: (name) => pids.get(name) ?? 0,
       startedMs: (name) => startedMs.get(name) ?? 0,
       pids: () =>
         [primary, ...[...pids.keys()].filter((name) => name !== primary)].map(
@@ -153,6 +161,7 @@ async function start(options: HoldfastOptions, directory: string): Promise<Holdf
 /** Returns the definition of the benchmark cluster. */
 export function benchDefinition({
   voters,
+  shards = 1,
   withoutReplica,
   durability,
   tls = false,
@@ -167,6 +176,7 @@ export function benchDefinition({
     kind: 'MemoryCluster',
     metadata: { name: 'bench' },
     spec: {
+      numShards: shards,
       tlsEnabled: tls,
       durability,
       numReplicasPerShard: voters === 1 || withoutReplica === true ? 0 : 1,

@@ -66,6 +66,8 @@ export interface LocalClusterOptions {
   readonly beside?: readonly MemberPorts[];
   /** How long members may take to become ready, besides the time to load their data; default 60000. */
   readonly readyWithinMs?: number;
+  /** The interval between reconciles in the steady state; default 500. */
+  readonly watchMs?: number;
   /** Replaces the token issuer of the data folder, for tests that sign their own tokens. */
   readonly tokenTrust?: TokenTrust;
   /** Node options in addition to those from the manifest. */
@@ -479,7 +481,7 @@ export class LocalCluster {
   }
 
   /** Schedules the next periodic reconcile. */
-  #watchLater(delayMs = WATCH_MS): void {
+  #watchLater(delayMs = this.#options.watchMs ?? WATCH_MS): void {
     if (this.#stopping) return;
     this.#watch = setTimeout(() => void this.#watchNow(), delayMs);
   }
@@ -501,7 +503,7 @@ export class LocalCluster {
     const { missing, changing } = progress;
     const waiting = [...missing, ...changing].join('; ');
     if (waiting !== '') onEvent?.({ type: 'waiting', why: waiting });
-    const calmMs = changing.length > 0 ? CHANGING_MS : WATCH_MS;
+    const calmMs = changing.length > 0 ? CHANGING_MS : undefined;
     this.#watchLater(missing.length > 0 ? POLL_INTERVAL_MS : calmMs);
   }
 

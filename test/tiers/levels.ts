@@ -84,9 +84,14 @@ function npmRun(script: string, ...words: (string | number)[]): string[] {
   return ['npm', 'run', '--silent', script, '--', ...words.map(String)];
 }
 
-/** Repeats the tests in `folders` without the native I/O module. The memory soak keeps its default duration. */
+/** Repeats the tests in `folders` without the native I/O module. The longest tests keep their default sizes. */
 function onPortablePath(name: string, ...folders: string[]): Part {
-  const environment = ['env', 'HOLDFAST_IO_PATH=portable', 'MEMORY_SHIFT_MINUTES=1'];
+  const environment = [
+    'env',
+    'HOLDFAST_IO_PATH=portable',
+    'MEMORY_SHIFT_MINUTES=1',
+    'MANY_SHARDS=5',
+  ];
   const commands = [[...environment, ...npmRun('test:only', ...folders)]];
   return { ...system(`portable-${name}`), commands };
 }
@@ -110,6 +115,7 @@ export function fullRun(seed: number): Level {
       E2E_FULL: '1',
       FOLLOW_FULL: '1',
       FOLLOW_KEYS: '1000000',
+      MANY_SHARDS: '40',
       MEMORY_FULL: '1',
       MEMORY_SHIFT_MINUTES: '28',
       HOLDFAST_TOFU: join(ROOT, 'node_modules/.servers/opentofu'),
@@ -136,6 +142,7 @@ export function fullRun(seed: number): Level {
       // The search for each mutant starts at seed 1, because some are caught by only one seed in hundreds.
       { ...system('mutants'), commands: [npmRun('sim:mutants')] },
       system('conformance', ...testsIn('test/conformance')),
+      system('shards', ...filesIn('crash', 'many-shards')),
       system('crashes', ...testsIn('test/crash', 'test/released')),
       system('memory', ...filesIn('wire', 'memory-shifts')),
       system('clients', ...testsIn('test/wire', 'test/allocations')),
