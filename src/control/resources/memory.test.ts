@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { API_VERSION } from '#api/kinds.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { parseManifest } from '#api/schema/parse.ts';
-import { addressUnitFor, maxDataBytes, UNIT_GROWTH } from '#protocol/config/address-unit.ts';
+import { addressUnitFor, maxDataBytes, unitGrowth } from '#protocol/config/address-unit.ts';
 import {
   dataResources,
   MIN_DATA_MEMORY_BYTES,
@@ -129,7 +129,7 @@ test('the data of a full shard still fits after more memory or storage has widen
         (pick) => planMemory(pick(a, b), pick(c, d)).maxmemoryBytes,
       );
       const [from, to] = [before, after].map(addressUnitFor);
-      expect(before * (UNIT_GROWTH[to] / UNIT_GROWTH[from])).toBeLessThanOrEqual(after);
+      expect(before * unitGrowth(from, to)).toBeLessThanOrEqual(after);
       expect(after).toBeLessThanOrEqual(maxDataBytes(to));
     }),
     { numRuns: 1000 },

@@ -15,6 +15,6 @@ function mergedGib(...shardGib: number[]): number[] {
 
 test('the estimate grows if the new members have a wider address unit than the source needed', () => {
   expect(mergedGib(25, 25, 25, 25)).toEqual([100, 122, 155]);
-  expect(mergedGib(50, 50)).toEqual([100, 100, 127]);
+  expect(mergedGib(50, 50)).toEqual([100, 100, 155]);
   expect(mergedGib(100)).toEqual([100, 100, 100]);
 });

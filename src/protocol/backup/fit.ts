@@ -1,6 +1,6 @@
 /** Estimates the memory that a backup needs in the shards of a new cluster, before any data is transferred. */
 import type { SlotRange } from '#base/slot.ts';
-import { type AddressUnit, addressUnitFor, UNIT_GROWTH } from '#protocol/config/address-unit.ts';
+import { type AddressUnit, addressUnitFor, unitGrowth } from '#protocol/config/address-unit.ts';
 import { GROUP_SLOTS, type Manifest } from './manifest.ts';
 
 /**
@@ -34,5 +34,5 @@ export function memoryFor(
  */
 function growthFor({ parts }: Manifest, unit: AddressUnit): number {
   const sourceUnit = addressUnitFor(Math.max(...parts.map(({ memoryBytes }) => memoryBytes)));
-  return Math.max(1, UNIT_GROWTH[unit] / UNIT_GROWTH[sourceUnit]);
+  return unitGrowth(sourceUnit, unit);
 }

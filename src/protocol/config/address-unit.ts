@@ -14,8 +14,11 @@ const GIB = 2 ** 30;
 /** The address space that is kept free for commands in progress and for fragmentation. */
 const RESERVED_BYTES = 5 * GIB;
 
-/** The memory of a set of short members, relative to its size with the 8-byte unit. Other data grows less. */
-export const UNIT_GROWTH: Readonly<Record<AddressUnit, number>> = { 8: 1, 16: 1.22, 32: 1.55 };
+/** Returns the factor by which another unit enlarges a set of short members. Most other data grows far less. */
+export function unitGrowth(from: AddressUnit, to: AddressUnit): number {
+  if (to <= from) return 1;
+  return to === 16 ? 1.22 : 1.55;
+}
 
 /** Returns the largest `maxmemory` that a unit supports: 27, 59 or 123 GiB. */
 export function maxDataBytes(unit: AddressUnit): number {
