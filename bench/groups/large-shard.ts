@@ -118,7 +118,7 @@ async function takeSnapshot(server: HoldfastServer): Promise<string> {
   return `file of ${mebibytes((await find())?.sizeBytes ?? 0)}`;
 }
 
-/** The member returns a digest only when all writes are committed. A request that times out is continued by the next. */
+/** The member returns a digest only when all writes are committed. After a timeout, the next request continues. */
 async function digestOf(server: HoldfastServer): Promise<string> {
   let digest = '';
   const ask = async (): Promise<boolean> => {

@@ -1,6 +1,6 @@
 /**
- * The layout of an arena address: a signed 32-bit integer that counts address units (`#protocol/config/address-unit.ts`), where 0
- * is null. Its high bits are the number of a 16 MiB chunk, and its low bits are the offset in that chunk:
+ * The layout of an arena address: a signed 32-bit integer that counts address units, where 0 is null.
+ * Its high bits are the number of a 16 MiB chunk, and its low bits are the offset in that chunk:
  *
  *     arena.bytes[address >>> CHUNK_SHIFT][(address & UNIT_MASK) << BYTE_SHIFT]
  *

@@ -1,6 +1,6 @@
 /**
- * Decides how the members' address unit (`#protocol/config/address-unit.ts`) may change. Earlier versions have only the 8-byte
- * unit. With a `maxmemory` above 27 GiB they would run out of addresses before they evict a key. Pure.
+ * Decides how the members' address unit may change. Earlier versions have only the 8-byte unit.
+ * With a `maxmemory` above 27 GiB they would run out of addresses before they evict a key. Pure.
  */
 import { addressUnitFor } from '#protocol/config/address-unit.ts';
 import type { Observed } from './observed.ts';
