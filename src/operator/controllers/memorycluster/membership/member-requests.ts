@@ -34,11 +34,11 @@ export function formationActions(view: ClusterView): readonly Action[] {
 export function peerActions(view: ClusterView): readonly Action[] {
   const { observed, context, members } = view;
   const ids = recordedIds(view);
-  const roster = contentHash({ names: members.map(({ name }) => name).join() });
+  const namesHash = contentHash({ names: members.map(({ name }) => name).join() });
   const groups = [...Map.groupBy(members, ({ shard }) => shard).values()];
   const shards = groups.map((ofShard) => {
     const own = ofShard.map((member) => detailedHint(view, member, ids));
-    const hash = roster + JSON.stringify(own);
+    const hash = namesHash + JSON.stringify(own);
     const outdated = ofShard.filter(({ name }) => {
       const known = observed.members.get(name);
       return known !== undefined && known.status !== null && known.peersHash !== hash;
