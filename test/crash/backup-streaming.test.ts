@@ -45,8 +45,8 @@ beforeAll(async () => {
 }, 120_000);
 
 /**
- * Takes a backup, and calls `interfere` when the job first reads from a member that is creating its snapshot. Returns the
- * roles of the members that served whole chunks, and whether it was called.
+ * Takes a backup, and calls `interfere` when the job first reads from a member that is creating its snapshot. Returns
+ * the roles of the members that served whole chunks, and whether it was called.
  */
 async function backup(name: string, interfere: () => void) {
   const source = cluster.backupSource;

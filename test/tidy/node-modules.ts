@@ -50,6 +50,7 @@ export const NODE_MODULES: Record<string, Module> = {
       '#node/shard',
       '#protocol/admin',
       '#protocol/config',
+      '#service/gc',
       '#storage/feed',
       '#storage/following',
       '#storage/process-unit.ts',

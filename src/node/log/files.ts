@@ -45,7 +45,7 @@ export interface Files {
 
   /**
    * Writes bytes[0, length) to a file from {@link open}. The data is durable when `done` is called without an error.
-   * `length` and `position` are multiples of 512, as they are for {@link writeAsync} on a file from {@link createAsync}.
+   * `length` and `position` are multiples of 512, as for {@link writeAsync} on a file from {@link createAsync}.
    * `done` is never called synchronously. This uses a callback instead of a promise because it runs for every batch.
    */
   append(

@@ -237,7 +237,7 @@ export class Storage {
     await this.#opened?.log.close();
   }
 
-  /** A data member verifies its snapshot while it loads it. If that fails, it exits, and the next start verifies first. */
+  /** A data member verifies its snapshot while loading. If that fails, it exits, and the next start verifies first. */
   #verifiesFirst(snapshots: SnapshotDirectory): boolean {
     if (snapshots.hasFoundDamage || this.#options.kind === 'log') return true;
     try {

@@ -18,7 +18,7 @@ import {
   snapshotFileBytes,
 } from './format.ts';
 
-/** The frames that {@link readInSlices} reads at a time, which hold 1 MiB of content at any offset, and that it yields. */
+/** The frames in one read of {@link readInSlices}, which hold 1 MiB of content at any offset, and in one slice. */
 const BUFFER_FRAMES = 18;
 const SLICE_FRAMES = 4;
 export const SLICES_BUFFER_BYTES = BUFFER_FRAMES * FRAME_BYTES;

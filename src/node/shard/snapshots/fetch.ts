@@ -20,7 +20,7 @@ import type { SnapshotHead } from '#storage/snapshot/format.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { encodeSnapshotFrame, type SnapshotFrame } from './frames.ts';
 
-/** The chunk size. It is small enough that the sender does not stall its clients and that network buffers are reused. */
+/** A chunk is small enough that the sender does not stall its clients and that network buffers are reused. */
 const PIECE_BYTES = 256 << 10;
 /** The bytes in flight in a fetch that is not paced. They bound the throughput per round trip. */
 const WINDOW_BYTES = 4 * PIECE_BYTES;
