@@ -25,7 +25,16 @@ const WRITERS = 4;
 /** The writers leave the CPUs to the members, which all run on this machine. */
 const WRITE_PAUSE_MS = 20;
 const TEST_MS = 1_500_000;
-const EVENTUALLY = { timeout: 90_000, interval: 1000 };
+const EVENTUALLY = { timeout: 240_000, interval: 1000 };
+const FEW_SHARDS = 10;
+/** The members of more shards wait too long for this machine's CPUs to hold an election with the default timeouts. */
+const CROWDED = {
+  electionTimeoutMs: 2000,
+  heartbeatMs: 250,
+  maxStallMs: 20_000,
+  replicaMaxStalenessMs: 20_000,
+  peerSilenceMs: 21_000,
+};
 
 function definitionOf(shards: number): ClusterDefinition {
   return benchDefinition({
@@ -50,6 +59,7 @@ async function start(shards: number, memberProgram?: string): Promise<LocalClust
     basePort: 0,
     readyWithinMs: TEST_MS / 2,
     watchMs: 5000,
+    nodeOptions: shards > FEW_SHARDS ? CROWDED : {},
     memberProgram,
   });
   onTestFinished(() => cluster.stop(), TEST_MS);

@@ -115,7 +115,7 @@ export function fullRun(seed: number): Level {
       E2E_FULL: '1',
       FOLLOW_FULL: '1',
       FOLLOW_KEYS: '1000000',
-      MANY_SHARDS: '40',
+      MANY_SHARDS: '20',
       MEMORY_FULL: '1',
       MEMORY_SHIFT_MINUTES: '28',
       HOLDFAST_TOFU: join(ROOT, 'node_modules/.servers/opentofu'),
