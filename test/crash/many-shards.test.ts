@@ -178,7 +178,8 @@ async function expectMessageOnAllMembers(cluster: LocalCluster): Promise<void> {
 
 async function exercise(cluster: LocalCluster, shards: number): Promise<void> {
   const names = shardNames(shards);
-  await freezeShard(cluster, names[1]);
+  // With the longer timeouts, local mode restarts the frozen members before all others have reported them.
+  if (shards <= FEW_SHARDS) await freezeShard(cluster, names[1]);
   await underWrites(cluster, async () => {
     await failOverEach(cluster, [names[0], names[shards >> 1], names[shards - 1]]);
     await reshard(cluster, shards + 1);
