@@ -33,7 +33,7 @@ const CROWDED = {
   heartbeatMs: 250,
   maxStallMs: 20_000,
   replicaMaxStalenessMs: 20_000,
-  peerSilenceMs: 21_000,
+  peerSilenceMs: 45_000,
 };
 
 function definitionOf(shards: number): ClusterDefinition {

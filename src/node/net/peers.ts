@@ -12,6 +12,7 @@
 import type { Stream, Transport } from '#node/io/transport.ts';
 import { PEER_FRAME_MESSAGE, type Peers } from '#node/shard/ports.ts';
 import { Addresses } from './addresses.ts';
+import { DialQueue } from './dial-queue.ts';
 import type { PeerIdentity } from './hello.ts';
 import { hostAndPort } from './host-and-port.ts';
 import { Link } from './link.ts';
@@ -59,7 +60,7 @@ export interface PeerEvents {
   refused(address: string, reason: string): void;
 }
 
-const DIAL_TIMEOUT_MS = 2000;
+export const DIAL_TIMEOUT_MS = 2000;
 /** The maximum number of connections that have not sent a hello yet. */
 const MAX_GREETING = 256;
 /** The refusal of a duplicate link. It is part of the peer protocol, because the other member compares it. */
@@ -82,6 +83,7 @@ export class PeerLinks implements Peers, LinkOwner {
   /** Connections without a hello yet, with the target that was dialed. */
   readonly #greeting = new Map<Link, Target | null>();
   readonly #targets = new Map<string, Target>();
+  readonly #dials = new DialQueue();
   readonly #refusedAtMs = new Map<string, number>();
   #self: PeerIdentity;
   #tickTimer: NodeJS.Timeout | null = null;
@@ -339,11 +341,15 @@ export class PeerLinks implements Peers, LinkOwner {
       target.failed();
       return;
     }
+    const queue = target.member.shard === this.#self.shard ? null : this.#dials;
+    if (queue !== null) await queue.enter();
     if (this.#closed || target.stopped || this.#isReached(target)) {
+      queue?.leave();
       target.reached();
       return;
     }
     this.#streams.dial({ host: address, port }, (result) => {
+      queue?.leave();
       if (result instanceof Error) {
         // The peer was reached but failed authentication, as opposed to being unreachable.
         const isRefusal = result.code?.startsWith('ERR_TLS') === true;

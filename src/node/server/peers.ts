@@ -21,7 +21,7 @@ import {
 import { HEARTBEATS_PER_TIMEOUT } from '#node/net/heartbeat/heartbeat-side.ts';
 import type { Transport } from '#node/io/transport.ts';
 import type { PeerIdentity } from '#node/net/hello.ts';
-import { type PeerEvents, PeerLinks } from '#node/net/peers.ts';
+import { DIAL_TIMEOUT_MS, type PeerEvents, PeerLinks } from '#node/net/peers.ts';
 import { ProxiedConnections } from '#node/net/proxied-connections.ts';
 import type { PeerTarget } from '#node/net/target.ts';
 import type { TlsFiles } from '#node/net/tls-files.ts';
@@ -87,6 +87,7 @@ export class PeerNetwork {
         maxFrameBytes: options.peerMaxFrameBytes,
         maxQueuedBytes: options.peerMaxQueuedBytes,
         silenceMs: options.peerSilenceMs,
+        dialTimeoutMs: Math.max(DIAL_TIMEOUT_MS, options.peerSilenceMs / 3),
         random: Math.random,
       },
       {
