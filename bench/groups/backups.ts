@@ -5,7 +5,7 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Access, ClusterAccess, Task } from '#protocol/backup/task.ts';
-import { fill, runLoad } from '#bench/load/run.ts';
+import { fill, runLoad, startLoad } from '#bench/load/run.ts';
 import { formatNumber, mebibytes, table } from '#bench/measure/markdown.ts';
 import { median } from '#bench/measure/median.ts';
 import { cpuNanoseconds } from '#bench/measure/process-cpu.ts';
@@ -274,8 +274,8 @@ async function settled(server: Server): Promise<void> {
 async function writersTable({ directory, settings }: GroupContext): Promise<string> {
   const keys = scaled(KEYS, settings);
   const rows = [
-    await writersRow(await holdfast(SHARD).start(join(directory, 'ours')), keys, (server) =>
-      backUp(server, directory, 'written'),
+    await writersRow(await holdfast(SHARD).start(join(directory, 'ours')), keys, (server, name) =>
+      backUp(server, directory, name),
     ),
     await writersRow(await PEER.start(join(directory, 'peer')), keys, save),
   ];
@@ -290,25 +290,36 @@ async function writersTable({ directory, settings }: GroupContext): Promise<stri
   ];
   return (
     `${keys.toLocaleString('en')} ${STRINGS.title} and ${WRITERS} writers, measured in periods of ${SECONDS} s. ` +
-    `"slowest" is the rate of the worst period, and p99 is that of the worst period.\n\n${table(head, rows)}`
+    `"slowest" is the rate of the worst period, and p99 is the median of the periods.\n\n${table(head, rows)}`
   );
 }
 
 async function writersRow<S extends Server>(
   server: S,
   keys: number,
-  backup: (server: S) => Promise<unknown>,
+  backup: (server: S, name: string) => Promise<unknown>,
 ): Promise<string[]> {
   const commands = [`SET key:__rand_int__ ${VALUE}`];
-  const load = { port: server.port, commands, connections: WRITERS, pipeline: 1, keys };
-  const period = (): ReturnType<typeof runLoad> => runLoad({ ...load, seconds: SECONDS });
+  const load = { port: server.port, commands, pipeline: 1, keys };
+  // One writer measures the latency. The others never pause, because a backup would use every gap.
+  const period = async (): Promise<{ readonly perSecond: number; readonly p99Ms: number }> => {
+    const [startCount, startMs] = [await commandCount(server), performance.now()];
+    const { p99Ms } = await runLoad({ ...load, connections: 1, seconds: SECONDS });
+    const count = (await commandCount(server)) - startCount;
+    return { perSecond: (1000 * count) / (performance.now() - startMs), p99Ms };
+  };
+  let stopLoad = (): void => undefined;
   try {
     await filled(server, STRINGS, keys);
+    // After this snapshot, no routine one starts before the measured backup.
+    await backup(server, 'first');
+    await settled(server);
+    stopLoad = startLoad({ ...load, connections: WRITERS - 1 });
     await period(); // Warm-up.
-    const before = [await period(), await period()];
+    const before = [await period(), await period(), await period()];
     const startedMs = performance.now();
     const end = { atMs: 0 };
-    const made = backup(server).finally(() => {
+    const made = backup(server, 'measured').finally(() => {
       end.atMs = performance.now();
     });
     made.catch(() => undefined);
@@ -319,13 +330,19 @@ async function writersRow<S extends Server>(
     if (during.length > 1) during.pop();
     const rates = during.map(({ perSecond }) => perSecond);
     const normal = mean(before.map(({ perSecond }) => perSecond));
-    const p99s = [before, during].map((all) => Math.max(...all.map(({ p99Ms }) => p99Ms)));
+    const p99s = [before, during].map((all) => median(all.map(({ p99Ms }) => p99Ms)));
     const shares = [mean(rates) / normal, Math.min(...rates) / normal];
     const seconds = (end.atMs - startedMs) / 1000;
     return [server.title, ...[seconds, normal, ...shares, ...p99s].map(formatNumber)];
   } finally {
+    stopLoad();
     await server.stop();
   }
+}
+
+async function commandCount(server: Server): Promise<number> {
+  const stats = await request(server, ['INFO', 'stats']);
+  return Number(/total_commands_processed:(\d+)/.exec(stats)?.[1]);
 }
 
 function mean(values: readonly number[]): number {

@@ -26,6 +26,14 @@ export async function runLoad(load: Load): Promise<LoadResult> {
   return (await clientProcess(GENERATOR, JSON.stringify(load))) as LoadResult;
 }
 
+/** Starts a load that has no gaps and no result. Returns a function that ends it. */
+export function startLoad(load: Omit<Load, 'count' | 'seconds'>): () => void {
+  const json = JSON.stringify({ ...load, seconds: LONGEST_MS / 1000 });
+  const [program, ...args] = [...clientPrefix(), process.execPath, GENERATOR, json];
+  const child = spawn(program, args, { stdio: ['ignore', 'ignore', 'inherit'] });
+  return () => void child.kill();
+}
+
 export interface Probe {
   readonly longestMs: number;
   readonly p999Ms: number;

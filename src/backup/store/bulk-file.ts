@@ -10,8 +10,8 @@ import type { ObjectSize } from './store.ts';
 const BUFFER_BYTES = 1 << 20;
 /** Smaller files use the page cache. */
 const LARGE_BYTES = 16 << 20;
-/** A file is synced after this many bytes, instead of all at once at the end. */
-const SYNC_BYTES = 16 << 20;
+/** The page cache is synced after this many buffers, instead of all at once at the end. */
+const SYNC_BUFFERS = 16;
 /** ext4 and XFS. Network and FUSE file systems may be slow with direct I/O, or refuse a second descriptor. */
 const LOCAL_TYPES: ReadonlySet<number> = new Set([0xef53, 0x58465342]);
 const WASM_PAGE_BYTES = 65_536;
@@ -38,6 +38,7 @@ export async function writeWhole(
     const nextBuffer = (): Promise<Buffer> => Promise.resolve(buffers[count % 2]);
     for await (const piece of cut(content, size, BUFFER_BYTES, nextBuffer)) {
       await writing;
+      if (direct === null && count > 0 && count % SYNC_BUFFERS === 0) await file.datasync();
       // Direct I/O cannot write the incomplete last piece.
       writing = writePiece(
         piece.length === BUFFER_BYTES ? bulk : file,
@@ -60,7 +61,6 @@ async function writePiece(file: FileHandle, piece: Uint8Array, position: number)
   for (let at = 0; at < piece.length; ) {
     at += (await file.write(piece, at, piece.length - at, position + at)).bytesWritten;
   }
-  if ((position + piece.length) % SYNC_BYTES === 0) await file.datasync();
 }
 
 /** Yields the file's bytes from offset `from`. The next chunk may overwrite the previous one. */

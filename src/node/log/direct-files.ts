@@ -60,6 +60,7 @@ export class DirectFiles {
   #files(): Files {
     return {
       ...nodeFiles,
+      isDirect: true,
       allocate: (length) => this.#allocate(length),
       openUncached: (path) => fs.openSync(path, O_RDONLY | O_DIRECT),
       close: (file) => {

@@ -17,6 +17,8 @@ export interface DiskSpace {
 }
 
 export interface Files {
+  /** Writes to a file from {@link createAsync} bypass the page cache. */
+  readonly isDirect?: true;
   /** Returns zeros. The bytes for {@link append} and {@link writeAsync} must start such an array. */
   allocate(length: number): Uint8Array;
   /** Acquires an inter-process lock on `path`. The returned function releases it. */

@@ -25,7 +25,7 @@ import {
   sealFrame,
 } from './format.ts';
 
-/** After this many bytes, sync the file and check free space. This bounds the data that a log sync waits behind. */
+/** After this many bytes, check free space and sync the page cache, so that a log sync waits behind little data. */
 const SYNC_BYTES = 4 << 20;
 /** Frames per write. Each write takes one event-loop iteration, and a busy member has only a few hundred per second. */
 const RUN_FRAMES = 16;
@@ -245,7 +245,7 @@ export class FrameSink implements SnapshotSink {
     this.#unsynced += run.length;
     if (this.#unsynced < SYNC_BYTES) return;
     this.#unsynced = 0;
-    await files.syncAsync(file);
+    if (files.isDirect !== true) await files.syncAsync(file);
     await this.#checkSpace();
   }
 

@@ -12,10 +12,10 @@ function setUp() {
     disk,
   });
   /** Runs ticks with one write each. */
-  const write = (forMs: number, syncMs: number, hasBackup: boolean): void => {
+  const write = (forMs: number, syncMs: number, hasBackup: boolean, bytes = 10): void => {
     for (const endMs = load.nowMs + forMs; load.nowMs < endMs; ) {
       load.nowMs += 10;
-      load.logBytes += 10;
+      load.logBytes += bytes;
       disk.syncCount += 1;
       disk.totalSyncMs += syncMs;
       if (hasBackup) pace.awaited(load.nowMs);
@@ -63,14 +63,26 @@ test('a scan that the log outgrows is urgent', () => {
 test('a backup gets more time while log writes stay fast, and less when they slow down', () => {
   const { load, pace, write, share } = setUp();
   write(1000, 2, false);
-  write(3000, 2.4, true);
+  write(4000, 2.4, true);
   expect(share()).toBeCloseTo(0.3);
   expect(pace.downloadPauseMs(load.nowMs, 3e6)).toBe(0);
   expect(pace.downloadPauseMs(load.nowMs, 3e6)).toBeCloseTo(10);
   // A long backup does not make its own latency the usual one.
   write(60_000, 3, true);
-  expect(share()).toBeCloseTo(0.06);
+  expect(share()).toBeCloseTo(0.025, 3);
   expect(share(true)).toBeCloseTo(0.2);
+});
+
+test.each([
+  ['shrinks if busy clients write less', 8, 0.025],
+  ['grows if a light load falls', 1, 0.3],
+])("a backup's share %s", (_, syncMs, expected) => {
+  const { write, share } = setUp();
+  write(10_000, syncMs, false, 100);
+  write(5000, syncMs, true, 90);
+  expect(share()).toBeCloseTo(0.3);
+  write(5000, syncMs, true, 70);
+  expect(share()).toBeCloseTo(expected, 3);
 });
 
 test('a snapshot is routine again when the backup job stops asking', () => {

@@ -3,7 +3,8 @@
  * clients and slow clients little (docs/internals/snapshots-and-backups.md has the table).
  *
  * A backup gets a share of the time that depends on the latency of this member's log writes, which every client write
- * waits for. That latency rises if the backup takes too much of the command thread, the CPUs or the disk.
+ * waits for. That latency rises if the backup takes too much of the command thread, the CPUs or the disk. Busy clients
+ * also reveal any other delay, because they then write less.
  *
  * Invariant: a routine scan yields only while the log since its checkpoint is at most a quarter of the bytes scanned.
  * Yielding therefore lengthens the log by at most a quarter of the snapshot's size.
@@ -38,14 +39,16 @@ const ACTIVE_MS = 50;
 const AWAITED_MS = 1000;
 
 /** The bounds of a backup's share of the time while clients are active, and its steps in each period. */
-const MIN_SHARE = 0.06;
+const MIN_SHARE = 0.025;
 const MAX_SHARE = 0.3;
 const SHARE_INCREASE = 0.01;
 const SHARE_DECREASE = 0.75;
 const PERIOD_MS = 100;
-/** The share decreases if log writes take this many times as long as without a backup. */
-const TOLERATED_LATENCY = 1.25;
-/** The weight of one period in the usual latency. */
+/** The share decreases if log writes take this many times as long as without a backup, or their rate drops as much. */
+const TOLERATED_SLOWDOWN = 1.25;
+/** The rate counts only while a log write is in progress for this part of the time. Otherwise the load has fallen. */
+const BUSY_DISK = 0.25;
+/** The weight of one period in the usual latency and rate. */
 const USUAL_WEIGHT = 0.05;
 const BACKUP_SLICE_MS = 0.5;
 /** Reading, verifying and sending this much takes about a millisecond. */
@@ -62,6 +65,9 @@ export class SnapshotPace {
   #share = MIN_SHARE;
   /** The mean latency of log writes without a backup; 0 until it is known. */
   #usualSyncMs = 0;
+  /** The same for the growth of the log, in bytes per millisecond. */
+  #usualRate = 0;
+  #periodBytes = 0;
   /** The time and the counters at the start of the current period. */
   #periodMs = -Infinity;
   #syncCount = 0;
@@ -91,6 +97,7 @@ export class SnapshotPace {
     if (logBytes > this.#logBytes) this.#writingUntilMs = nowMs + ACTIVE_MS;
     if (logBytes > this.#logBytes || commandCount !== this.#commandCount)
       this.#activeUntilMs = nowMs + ACTIVE_MS;
+    this.#periodBytes += Math.max(0, logBytes - this.#logBytes);
     this.#logBytes = logBytes;
     this.#commandCount = commandCount;
     if (nowMs - this.#periodMs >= PERIOD_MS) this.#endPeriod(nowMs);
@@ -120,19 +127,27 @@ export class SnapshotPace {
 
   #endPeriod(nowMs: number): void {
     const { syncCount, totalSyncMs } = this.#load.disk;
+    const periodMs = nowMs - this.#periodMs;
     const count = syncCount - this.#syncCount;
-    const meanMs = count === 0 ? 0 : (totalSyncMs - this.#totalSyncMs) / count;
+    const busyMs = totalSyncMs - this.#totalSyncMs;
+    const meanMs = count === 0 ? 0 : busyMs / count;
+    const rate = this.#periodBytes / periodMs;
     this.#periodMs = nowMs;
+    this.#periodBytes = 0;
     this.#syncCount = syncCount;
     this.#totalSyncMs = totalSyncMs;
     if (this.#usualSyncMs === 0) this.#usualSyncMs = meanMs;
     if (!this.isAwaited(nowMs)) {
       if (count > 0) this.#usualSyncMs += USUAL_WEIGHT * (meanMs - this.#usualSyncMs);
+      this.#usualRate += USUAL_WEIGHT * (rate - this.#usualRate);
       this.#share = MIN_SHARE;
-    } else if (meanMs > TOLERATED_LATENCY * this.#usualSyncMs) {
-      this.#share = Math.max(MIN_SHARE, this.#share * SHARE_DECREASE);
-    } else {
-      this.#share = Math.min(MAX_SHARE, this.#share + SHARE_INCREASE);
+      return;
     }
+    const isSlower = meanMs > TOLERATED_SLOWDOWN * this.#usualSyncMs;
+    const isHeldBack = busyMs > BUSY_DISK * periodMs && TOLERATED_SLOWDOWN * rate < this.#usualRate;
+    this.#share =
+      isSlower || isHeldBack
+        ? Math.max(MIN_SHARE, this.#share * SHARE_DECREASE)
+        : Math.min(MAX_SHARE, this.#share + SHARE_INCREASE);
   }
 }
