@@ -10,6 +10,7 @@ import { catalogOf } from '#protocol/acl/redis-commands.ts';
 import { KEY_READ, KEY_WRITE } from '#protocol/acl/selector.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { CommandNames } from './command-names.ts';
+import { addsElements } from './element-limit.ts';
 import type { CommandContext, CommandSpec, KeyFlag, KeySpec } from './spec.ts';
 
 /** Commands that run inside MULTI instead of being queued (Redis: processCommand). */
@@ -77,6 +78,8 @@ export class CommandEntry {
   readonly isWrite: boolean;
   readonly isReadOnly: boolean;
   readonly denyOom: boolean;
+  /** The command can add elements to an existing collection. */
+  readonly addsElements: boolean;
   /** MONITOR shows the command. */
   readonly isMonitored: boolean;
   /** The command runs a script or function. MONITOR shows it before the commands that the script calls. */
@@ -148,6 +151,7 @@ export class CommandEntry {
     this.isMonitored = !flags.has('admin');
     this.callsOthers = flags.has('skip_monitor');
     this.denyOom = flags.has('denyoom');
+    this.addsElements = addsElements(spec);
     this.whileLoading = flags.has('loading');
     this.withoutAuth = flags.has('no_auth');
     this.inMulti = !flags.has('no_multi');

@@ -9,6 +9,7 @@ import { PatternTooCostlyError } from '#base/glob.ts';
 import { invariant } from '#base/invariant.ts';
 import type { BlockedCommand } from '#engine/commands/blocked-command.ts';
 import type { CommandEntry } from '#engine/commands/command-index.ts';
+import { growsFullCollection, MAX_ELEMENTS } from '#engine/commands/element-limit.ts';
 import { unitRefusal } from '#engine/commands/memory-limits.ts';
 import type { NodePort } from '#engine/commands/node-port.ts';
 import { checkPermissions, type DeniedAt } from '#engine/commands/permissions.ts';
@@ -19,7 +20,7 @@ import { KeyNotAdmittedError } from '#storage/keyspace/admitted-keys.ts';
 import { storedNameIn } from '#storage/keyspace/databases.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
-import { ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import { Waker, type WakerHost } from './blocking/waker.ts';
 import { admitKeys, errorCode } from './checks.ts';
@@ -410,7 +411,11 @@ export class Runner implements CommandContext {
     if (!entry.mayTouchAnyKey) admitKeys(entry, given, this.args, keyspace.admitted);
     keyspace.setEffectLevel(this.#host.formatLevel);
     try {
-      run(this);
+      // Each element takes at least one byte, so a smaller keyspace needs no lookup.
+      const mayBeFull = entry.addsElements && keyspace.arenaBytes >= MAX_ELEMENTS;
+      if (mayBeFull && growsFullCollection(entry.spec, this.args, keyspace))
+        reply.error(MEMORY_ERRORS.elements(MAX_ELEMENTS));
+      else run(this);
     } catch (error) {
       const line = errorLineOf(error, entry);
       reply.truncate(from);

@@ -493,6 +493,8 @@ export const MEMORY_ERRORS = {
     `ERR write exceeds the limit of ${limit} bytes of log for one command, transaction or script; split it or give the member more memory`,
   growth: (needed: number, maxmemory: number): string =>
     `OOM command not allowed: it needs ${needed} bytes, which do not fit in 'maxmemory' (${maxmemory} bytes); delete keys or give the member more memory`,
+  elements: (limit: number): string =>
+    `ERR collection has reached the limit of ${limit} elements; remove elements or use another key`,
   keys: (limit: number): string =>
     `ERR too many keys or options: they need more than the ${limit} bytes that one connection may use; split the command`,
 } as const;

@@ -252,6 +252,11 @@ export class KeyspaceCore {
     return this.store.memory.heldBytes;
   }
 
+  /** The allocated bytes of the arena. It is cheaper to read than {@link heldBytes}. */
+  get arenaBytes(): number {
+    return this.store.arena.usedBytes;
+  }
+
   /** `maxmemory`, less what connections have borrowed; 0 for no limit. */
   get limitBytes(): number {
     return this.#compaction.limitBytes;

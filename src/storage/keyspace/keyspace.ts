@@ -175,6 +175,15 @@ export class Keyspace extends KeyspaceCore {
     return record === 0 ? 'none' : this.#openRecord(record);
   }
 
+  /** Returns the number of elements of a collection, or 0 for a string or a missing key. It records no access. */
+  elementCount(bytes: Uint8Array, start: number, end: number): number {
+    const record = this.#lookUp(bytes, start, end);
+    if (record === 0) return 0;
+    const { records, values } = this.store;
+    const type = records.typeOf(record);
+    return type === TYPE_STRING ? 0 : values.size(type, records.rootOf(record));
+  }
+
   /** The time of the found key's previous access, in seconds since the epoch. */
   get accessedAtSeconds(): number {
     return this.store.accessTimes.secondsOf(this.#head);
