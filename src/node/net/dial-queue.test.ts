@@ -14,6 +14,7 @@ test('dials beyond the limit start in order, one for each dial that ends', async
   expect(started.slice(MAX_DIALS)).toEqual([MAX_DIALS]);
   queue.leave();
   queue.leave();
+  await nextIteration();
   dial(100);
   dial(101);
   await nextIteration();
