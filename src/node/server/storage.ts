@@ -183,7 +183,7 @@ export class Storage {
     this.#keyFile?.start();
     const snapshots = openSnapshots({
       directory: this.#snapshotDirectory,
-      files: this.#files,
+      files: this.#reportingFiles,
       onProgress: () => this.#events.loaded(),
       keys,
       reserveBytes: reserveFor(this.#options.segmentBytes),
@@ -194,7 +194,7 @@ export class Storage {
     else if (this.#verifiesFirst(snapshots)) await snapshots.verifyNewest();
     const { log, recovered } = openLog({
       directory: this.#logDirectory,
-      files: this.#files,
+      files: this.#reportingFiles,
       keys,
       snapshots,
       segmentBytes: this.#options.segmentBytes,
@@ -250,7 +250,12 @@ export class Storage {
 
   get #files(): LogFiles['files'] {
     this.#logFiles ??= logFilesOf(this.#ioPath, this.#options.dataDir, this.#logger);
-    const { files } = this.#logFiles;
+    return this.#logFiles.files;
+  }
+
+  /** Files whose reads report the progress of {@link open}. */
+  get #reportingFiles(): LogFiles['files'] {
+    const files = this.#files;
     return {
       ...files,
       read: (file, into, start, length, position) => {
