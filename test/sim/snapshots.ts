@@ -17,6 +17,8 @@ export class SimSnapshotFiles implements SnapshotFiles {
   publishMs: readonly [number, number] = [1, 40];
   /** Delivers a completion callback to the member, as soon as the member is running. */
   deliver: (run: () => void) => void = (run) => run();
+  /** Gives the member a turn after a read. */
+  onLoaded: () => void = () => {};
   /** Called before a snapshot of the member's own keyspace is published. */
   onPublish: (index: number, term: number) => void = () => {};
   readonly #world: World;
@@ -47,9 +49,11 @@ export class SimSnapshotFiles implements SnapshotFiles {
     return stored.bytes.slice(offset, offset + maxBytes);
   }
 
-  /** Every third call waits for the disk. The member's next turn or tick repeats it. */
+  /** Every third call waits for the disk. */
   readAhead(): boolean {
-    return ++this.#readsAhead % 3 !== 0;
+    if (++this.#readsAhead % 3 !== 0) return true;
+    this.#world.after(1, () => this.deliver(this.onLoaded));
+    return false;
   }
 
   create(index: number, term: number): SnapshotSink {
