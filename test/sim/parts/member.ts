@@ -64,6 +64,7 @@ export class SimMember {
     this.clock = new SimClock(world, 1);
     this.pace = new TickInterval(this.clock, electionTimeoutMs);
     this.disk = new SimDisk(world, this.clock);
+    this.disk.snapshots.onLoaded = () => this.member?.entriesLoaded();
   }
 
   /** Throws if the member has no digest now, so that comparing two members cannot pass with nothing to compare. */

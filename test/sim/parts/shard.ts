@@ -217,7 +217,6 @@ export class SimShard {
     if (this.options.loadsEntries === true) {
       node.disk.onLoaded = () => this.deliver(node, generation, (member) => member.entriesLoaded());
     }
-    node.disk.snapshots.onLoaded = () => node.member?.entriesLoaded();
     node.disk.snapshots.deliver = (run) => this.deliver(node, generation, run);
     node.disk.onFailed = () => {
       if (generation === node.generation) this.#stop(node, 'a sync failed');
