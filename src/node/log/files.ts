@@ -17,7 +17,7 @@ export interface DiskSpace {
 }
 
 export interface Files {
-  /** Writes to a file from {@link createAsync} bypass the page cache. */
+  /** Appends, and writes to a file from {@link createAsync}, bypass the page cache. */
   readonly isDirect?: true;
   /** Returns zeros. The bytes for {@link append} and {@link writeAsync} must start such an array. */
   allocate(length: number): Uint8Array;

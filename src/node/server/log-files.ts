@@ -9,14 +9,8 @@ import { DirectFiles } from '#node/log/direct-files.ts';
 import { type Files, nodeFiles } from '#node/log/files.ts';
 import { IDENTITY_FILE } from '#node/log/identity.ts';
 
-export interface LogFiles {
-  /** Appends use direct I/O and the native module. */
-  readonly isDirect: boolean;
-  readonly files: Files;
-}
-
 /** @param dataDir must contain the member's identity. */
-export function logFilesOf(ioPath: IoPath, dataDir: string, log: Logger): LogFiles {
+export function logFilesOf(ioPath: IoPath, dataDir: string, log: Logger): Files {
   if (ioPath === 'native') useCrc32(nativeModule().binding.crc32);
   const probed =
     ioPath === 'native'
@@ -28,8 +22,7 @@ export function logFilesOf(ioPath: IoPath, dataDir: string, log: Logger): LogFil
       'the volume does not support direct I/O with 512-byte sectors; the log uses buffered writes',
     );
   }
-  const files = probed instanceof Error ? nodeFiles : probed;
-  return { isDirect: files !== nodeFiles, files: onCommitPath(files) };
+  return onCommitPath(probed instanceof Error ? nodeFiles : probed);
 }
 
 /** Makes the completion of an append a callback of the commit path. The log has one append in progress at most. */

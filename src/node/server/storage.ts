@@ -15,6 +15,7 @@ import { SyncMedian } from '#node/admin/metrics/sync-median.ts';
 import type { Options } from '#protocol/config/options.ts';
 import type { IoPath } from '#node/io/transport.ts';
 import { NO_KEYS } from '#node/log/cipher.ts';
+import type { Files } from '#node/log/files.ts';
 import { KeyFile } from '#node/log/key-file.ts';
 import type { Log } from '#node/log/log.ts';
 import { openLog, reserveFor } from '#node/log/open.ts';
@@ -30,7 +31,7 @@ import type { Membership } from '#node/raft/membership.ts';
 import type { Recovered } from '#node/raft/raft.ts';
 import { optimizeEarlyIfBusy } from './compiler-tuning.ts';
 import { newestSnapshot } from '#node/shard/snapshots/restore.ts';
-import { type LogFiles, logFilesOf } from './log-files.ts';
+import { logFilesOf } from './log-files.ts';
 
 const KEY_FILE_RELOAD_MS = 5000;
 
@@ -77,7 +78,7 @@ export class Storage {
   readonly #keyFile: KeyFile | null;
   readonly #ioPath: IoPath;
   /** Null until the first use. */
-  #logFiles: LogFiles | null = null;
+  #logFiles: Files | null = null;
   #opened: OpenedStorage | null = null;
   /** The only snapshot was verified while it was uploaded. */
   #isVerified = false;
@@ -248,13 +249,13 @@ export class Storage {
     }
   }
 
-  get #files(): LogFiles['files'] {
+  get #files(): Files {
     this.#logFiles ??= logFilesOf(this.#ioPath, this.#options.dataDir, this.#logger);
-    return this.#logFiles.files;
+    return this.#logFiles;
   }
 
   /** Files whose reads report the progress of {@link open}. */
-  get #reportingFiles(): LogFiles['files'] {
+  get #reportingFiles(): Files {
     const files = this.#files;
     return {
       ...files,
