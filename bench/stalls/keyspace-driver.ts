@@ -11,6 +11,9 @@ const SCANNED_PER_STEP = 256;
 const NOTHING = (): void => undefined;
 const UNSEEN: ScanVisitor = {
   whole: NOTHING,
+  beginWhole: () => {
+    throw new Error('the keyspace has no cold values');
+  },
   begin: NOTHING,
   chunk: NOTHING,
   field: NOTHING,

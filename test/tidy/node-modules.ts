@@ -115,6 +115,7 @@ export const NODE_MODULES: Record<string, Module> = {
       '#protocol/slots',
       '#service/gc',
       '#storage/snapshot',
+      '#storage/tier-file',
       'node:',
       'pino',
     ],
@@ -182,4 +183,5 @@ export const NODE_MODULES: Record<string, Module> = {
     may: ['#base', '#protocol/resp', '#storage/data', '#storage/json'],
   },
   'src/storage/snapshot': { pure: true, may: ['#base', '#storage/following', '#storage/keyspace'] },
+  'src/storage/tier-file': { pure: false, may: ['#storage/keyspace/tier/file.ts', 'node:'] },
 };

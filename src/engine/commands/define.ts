@@ -28,6 +28,7 @@ export function defineCommand(spec: CommandSpec): CommandSpec {
     flags: spec.flags,
     categories: spec.categories,
     keys: spec.keys,
+    ignoresValues: spec.ignoresValues,
     channels: spec.channels,
     scope: spec.scope,
     formatLevel: spec.formatLevel,

@@ -82,13 +82,15 @@ function sizeError(
     const limitBytes = withUnusedMemory(writeBytes, keyspace, growthBytes - addedBytes);
     if (recordBytes > limitBytes) return MEMORY_ERRORS.write(limitBytes);
   }
-  const { maxmemoryBytes } = node.settings;
+  const { maxmemoryBytes, residentLimitBytes } = node.settings;
   if (growthBytes < SMALL_BYTES || maxmemoryBytes === 0) return null;
   const excessBytes = growthBytes - addedBytes - overshootBytes;
+  if (keyspace.memoryBytes + excessBytes > maxmemoryBytes)
+    return MEMORY_ERRORS.growth(growthBytes, maxmemoryBytes);
   const fits =
-    keyspace.memoryBytes + excessBytes <= maxmemoryBytes &&
-    !holdsTooMuch(keyspace, maxmemoryBytes, excessBytes);
-  return fits ? null : MEMORY_ERRORS.growth(growthBytes, maxmemoryBytes);
+    keyspace.hotBytes + excessBytes <= residentLimitBytes &&
+    !holdsTooMuch(keyspace, residentLimitBytes, excessBytes);
+  return fits ? null : MEMORY_ERRORS.growth(growthBytes, residentLimitBytes);
 }
 
 /**
@@ -98,17 +100,17 @@ function sizeError(
  */
 export function unitRefusal(context: Context, takesMemory: boolean): string | null {
   const { keyspace, node, session } = context;
-  const { maxmemoryBytes } = node.settings;
+  const { residentLimitBytes } = node.settings;
   const isFull =
     takesMemory &&
-    maxmemoryBytes > 0 &&
-    holdsTooMuch(keyspace, maxmemoryBytes, -session.limits.overshootBytes);
+    residentLimitBytes > 0 &&
+    holdsTooMuch(keyspace, residentLimitBytes, -session.limits.overshootBytes);
   return isFull ? ERRORS.outOfMemory : writeRefusal(context, 0, 0);
 }
 
 /** Deleted and replaced values count here, because they are not freed until their execution unit is committed. */
-function holdsTooMuch(keyspace: Keyspace, maxmemoryBytes: number, moreBytes: number): boolean {
-  return keyspace.heldBytes + moreBytes > maxHeldBytes(maxmemoryBytes);
+function holdsTooMuch(keyspace: Keyspace, limitBytes: number, moreBytes: number): boolean {
+  return keyspace.heldBytes + moreBytes > maxHeldBytes(limitBytes);
 }
 
 /** Like {@link writeRefusal}, but writes the error and returns false. */
@@ -130,9 +132,13 @@ export function mayGrow(context: CommandContext): boolean {
 
 /** Returns the number of bytes that such a command may still add. */
 export function remainingGrowthBytes({ keyspace, node, session }: Context): number {
-  const { maxmemoryBytes } = node.settings;
+  const { maxmemoryBytes, residentLimitBytes } = node.settings;
   if (maxmemoryBytes === 0) return Number.POSITIVE_INFINITY;
-  return maxmemoryBytes + session.limits.overshootBytes - keyspace.memoryBytes;
+  const freeBytes = Math.min(
+    maxmemoryBytes - keyspace.memoryBytes,
+    residentLimitBytes - keyspace.hotBytes,
+  );
+  return freeBytes + session.limits.overshootBytes;
 }
 
 /**

@@ -3,8 +3,8 @@ import { SearchError } from './errors.ts';
 
 /** The values may change at any time. */
 export interface SearchLimits {
-  /** 0 for no limit. */
-  readonly maxmemoryBytes: number;
+  /** The limit on the keys, values and indexes in memory; 0 for none. */
+  readonly residentLimitBytes: number;
   /** The memory that the rows of one query may use. */
   readonly resultBytes: number;
   /** The work units in a step. */
@@ -15,6 +15,8 @@ export interface SearchLimits {
 export const MAX_RESULTS = 1_000_000;
 /** The number of bytes that one work unit copies or converts. */
 export const BYTES_PER_UNIT = 32;
+/** The cost of reading a cold document from disk. */
+export const LOAD_UNITS = 100;
 const STEP_UNITS = 1000;
 const MAX_BOUNDED_UNITS = 200_000;
 

@@ -1,6 +1,6 @@
 /**
  * The keyspace as search indexes use it. Its reads have no side effects: they delete no expired key, note no hazard and
- * change no statistics or access times.
+ * change no statistics or access times. They do load cold values.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import type { DatabaseMap } from './database-map.ts';
@@ -14,6 +14,7 @@ export class IndexSource {
   readonly #store: Store;
   readonly #databaseMap: DatabaseMap;
   readonly #key = new ByteRange();
+  #reportedLoads = 0;
 
   constructor(store: Store, databaseMap: DatabaseMap, hashSeed: readonly [number, number]) {
     this.#store = store;
@@ -45,15 +46,28 @@ export class IndexSource {
 
   /** The memory of the existing key whose change the observer is receiving. */
   get changedBytes(): number {
-    return this.#store.memory.ofRecord(this.#store.record);
+    return this.#store.memory.ofLoaded(this.#store.record);
   }
 
-  /** Returns the record of a key, or 0 if the key is absent, has expired or has another type. */
+  /**
+   * Returns the record of a key, or 0 if the key is absent, has expired or has another type. Other values may spill, so
+   * earlier results become invalid.
+   */
   find({ bytes, start, end }: ByteRange, hash: number, type: ValueType): number {
-    const { table, index, records, nowMs } = this.#store;
-    const record = table.find(index.rootOf(tableOf(bytes, start, end)), bytes, start, end, hash);
-    if (record === 0 || records.typeOf(record) !== type) return 0;
-    return this.expiryOf(record) < nowMs ? 0 : record;
+    const { table, index, records, stubs, tier, nowMs } = this.#store;
+    tier?.relieve();
+    const slot = tableOf(bytes, start, end);
+    const record = table.find(index.rootOf(slot), bytes, start, end, hash);
+    if (record === 0 || records.valueTypeOf(record) !== type || this.expiryOf(record) < nowMs)
+      return 0;
+    return tier !== null && stubs.isStub(record) ? tier.load(record, index, slot, hash) : record;
+  }
+
+  /** Returns how many loads have waited for the disk since the last call. */
+  takeBlockingLoads(): number {
+    const loads = (this.#store.tier?.blockingLoads ?? 0) - this.#reportedLoads;
+    this.#reportedLoads += loads;
+    return loads;
   }
 
   /** Returns when a record expires, in milliseconds since the epoch; Infinity for never. */
@@ -71,7 +85,7 @@ export class IndexSource {
     const { table, index, records } = this.#store;
     return table.scan(index.rootOf(number), cursor, count, (record) => {
       records.keyOf(record, this.#key);
-      visit(this.#key, table.entryHash(record), records.typeOf(record));
+      visit(this.#key, table.entryHash(record), records.valueTypeOf(record));
     });
   }
 }

@@ -3,10 +3,9 @@ import type { Prng } from '#base/prng.ts';
 import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
 import { endOfTables, firstTableOf, clientNameStart } from './databases.ts';
 import { HEADER_BYTES } from './record.ts';
+import { SLOT_SPAN } from './slot-index.ts';
 import type { Store } from './store.ts';
 
-/** A cursor is slot * 2^32 + hash. All keys below it have been visited. */
-export const SLOT_SPAN = 2 ** 32;
 const KEYS_FOR_MEAN = 1000;
 
 type KeyScanStore = Pick<Store, 'arena' | 'expiryOf' | 'index' | 'table'>;

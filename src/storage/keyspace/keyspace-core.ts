@@ -21,6 +21,7 @@ import { countOf, dropExportedSlots } from './memory/flush.ts';
 import { SlotSizes } from './memory/slot-sizes.ts';
 import { NewValue } from './new-value.ts';
 import { Store } from './store.ts';
+import type { Tier, TierOptions } from './tier/tier.ts';
 import { Loader } from './transfer/loader.ts';
 import { SlotCopy } from './transfer/slot-copy.ts';
 import type { SnapshotScan } from './transfer/snapshot-scan.ts';
@@ -58,6 +59,8 @@ export interface KeyspaceOptions {
   readonly maxmemoryBytes?: number;
   /** An empty arena. Tests use it to choose the range of addresses. */
   readonly arena?: Arena;
+  /** Enables data tiering. */
+  readonly tier?: TierOptions | null | undefined;
 }
 
 export class KeyspaceCore {
@@ -80,6 +83,8 @@ export class KeyspaceCore {
   readonly newValue: NewValue;
   /** Keys that a slot migration is importing from another shard. */
   readonly staged: StagedKeys;
+  /** Null without data tiering. */
+  readonly tier: Tier | null;
   readonly #savepoint: Savepoint;
   protected readonly strings: Strings;
   protected readonly watches = new Watches();
@@ -88,10 +93,12 @@ export class KeyspaceCore {
   readonly #applier: EffectApplier;
   readonly #compaction: Compaction;
 
-  constructor({ hashSeed, maxmemoryBytes, arena = new Arena() }: KeyspaceOptions) {
-    if (maxmemoryBytes !== undefined) arena.expect(maxmemoryBytes || Infinity);
-    const store = new Store(hashSeed, this.watches, arena);
+  constructor({ hashSeed, maxmemoryBytes, arena = new Arena(), tier }: KeyspaceOptions) {
+    if (maxmemoryBytes !== undefined)
+      arena.expect(tier?.residentBytes ?? (maxmemoryBytes || Infinity));
+    const store = new Store(hashSeed, this.watches, arena, tier ?? null);
     this.store = store;
+    this.tier = store.tier;
     this.#types = new TypeInstances(store);
     this.strings = this.apiOf(stringType);
     this.hashes = this.apiOf(hashType);
@@ -242,12 +249,17 @@ export class KeyspaceCore {
     return Math.max(0, Math.round(this.store.index.heap.meanExpiry(this.store) - this.nowMs));
   }
 
-  /** Bytes that keys and values use. `maxmemory` limits this number. */
+  /** Bytes that keys and values use, with cold values at their loaded size. `maxmemory` limits this number. */
   get memoryBytes(): number {
+    return this.store.memory.dataBytes;
+  }
+
+  /** The part of {@link memoryBytes} that is in memory. */
+  get hotBytes(): number {
     return this.store.memory.usedBytes;
   }
 
-  /** Like {@link memoryBytes}, but includes deleted data that is not freed yet. */
+  /** Like {@link hotBytes}, but includes deleted data that is not freed yet. */
   get heldBytes(): number {
     return this.store.memory.heldBytes;
   }
@@ -257,13 +269,14 @@ export class KeyspaceCore {
     return this.store.arena.usedBytes;
   }
 
-  /** `maxmemory`, less what connections have borrowed; 0 for no limit. */
+  /** The limit on {@link hotBytes}, less what connections have borrowed; 0 for no limit. */
   get limitBytes(): number {
     return this.#compaction.limitBytes;
   }
 
   set limitBytes(bytes: number) {
     this.#compaction.limitBytes = bytes;
+    this.tier?.setAvailableBytes(bytes - this.strandedBytes);
   }
 
   /** Fragmentation exceeds the memory budget. Keys should not change until {@link compactSlice} has reduced it. */
@@ -305,7 +318,7 @@ export class KeyspaceCore {
   evictFor(limitBytes: number): boolean {
     if (this.eviction.isOff) return false;
     const { memory } = this.store;
-    const isFarOver = memory.usedBytes > limitBytes * FAR_OVER;
+    const isFarOver = memory.dataBytes > limitBytes * FAR_OVER;
     const maxKeys = isFarOver ? MAX_EVICTED_FAR_OVER : MAX_EVICTED;
     const targetBytes = memory.evictionTarget(limitBytes);
     return this.evictSlice(targetBytes, maxKeys) && memory.canAllocateAfterEviction(limitBytes);
@@ -437,6 +450,8 @@ export class KeyspaceCore {
 
   readonly #undoRow = (bytes: Uint8Array, start: number, end: number): void => {
     this.#applier.undoRow(bytes, start, end);
+    this.tier?.stubsRestored();
+    this.tier?.relieve();
   };
 
   /**

@@ -144,8 +144,28 @@ export class Keyspace extends KeyspaceCore {
 
   /** As {@link find}, for a key that is not an argument. The caller has checked that the user may read every key. */
   findByPattern(bytes: Uint8Array, start: number, end: number): KeyType {
-    const record = this.#checkHazardAndExpiry(this.store.locateUnchecked(bytes, start, end));
-    return this.#access(record, bytes, start, end);
+    const record = this.#checkHazardAndExpiry(this.store.locateKeyUnchecked(bytes, start, end));
+    if (record !== 0 && this.store.stubs.isStub(record)) this.tier?.admitUndeclared(record);
+    return this.#access(this.#loaded(record), bytes, start, end);
+  }
+
+  /**
+   * Like {@link find} or, unless `touches`, like {@link inspect}. It sets only {@link expiresAtMs} and loads nothing.
+   */
+  findKey(bytes: Uint8Array, start: number, end: number, touches = true): KeyType {
+    const { store } = this;
+    const record = this.#lookUpKey(bytes, start, end);
+    this.#count(record, bytes, start, end);
+    if (record === 0) return 'none';
+    this.expiresAtMs = store.expiryOf(record);
+    if (touches) store.accessTimes.touch(record);
+    return TYPE_NAMES[store.records.valueTypeOf(record)];
+  }
+
+  #count(record: number, bytes: Uint8Array, start: number, end: number): void {
+    if (!this.countsLookUps) return;
+    if (record === 0) this.#missed(bytes, start, end);
+    else this.statistics.hits++;
   }
 
   #access(record: number, bytes: Uint8Array, start: number, end: number): KeyType {
@@ -162,10 +182,7 @@ export class Keyspace extends KeyspaceCore {
   /** Like {@link find}, but does not update the access time (TTL, TYPE, OBJECT…). */
   inspect(bytes: Uint8Array, start: number, end: number): KeyType {
     const record = this.#lookUp(bytes, start, end);
-    if (this.countsLookUps) {
-      if (record === 0) this.#missed(bytes, start, end);
-      else this.statistics.hits++;
-    }
+    this.#count(record, bytes, start, end);
     return record === 0 ? 'none' : this.#openRecord(record);
   }
 
@@ -211,7 +228,7 @@ export class Keyspace extends KeyspaceCore {
     count: number,
   ): void {
     const { accessTimes } = this.store;
-    const record = this.store.locate(bytes, start, end);
+    const record = this.store.locateKey(bytes, start, end);
     if (seconds >= 0) accessTimes.setIdle(record, seconds);
     if (count >= 0) accessTimes.setCount(record, count);
   }
@@ -344,7 +361,7 @@ export class Keyspace extends KeyspaceCore {
     encoding: StringEncoding = 'auto',
   ): void {
     // If the old value has expired, the lookup raises `expired`, and the key then counts as new.
-    if (this.store.events.classes !== 0) this.#lookUp(key, keyStart, keyEnd);
+    if (this.store.events.classes !== 0) this.#lookUpKey(key, keyStart, keyEnd);
     const number = stringEncodingNumber(encoding);
     this.strings.set(key, keyStart, keyEnd, value, valueStart, valueEnd, number, expiresAtMs);
   }
@@ -375,7 +392,7 @@ export class Keyspace extends KeyspaceCore {
 
   /** Deletes the key. Returns false if it does not exist. */
   delete(bytes: Uint8Array, start: number, end: number): boolean {
-    if (this.#lookUp(bytes, start, end) === 0) return false;
+    if (this.#lookUpKey(bytes, start, end) === 0) return false;
     const store = this.store;
     if (store.removeLocated()) store.recorder.begin(EFFECT.delete, bytes, start, end);
     return true;
@@ -452,7 +469,7 @@ export class Keyspace extends KeyspaceCore {
 
   /** Starts watching the key. Release the token with {@link unwatch}. */
   watch(bytes: Uint8Array, start: number, end: number): WatchToken {
-    const record = this.#lookUp(bytes, start, end);
+    const record = this.#lookUpKey(bytes, start, end);
     return this.watches.add(latin1(bytes, start, end), this.store.hash, record !== 0);
   }
 
@@ -462,7 +479,7 @@ export class Keyspace extends KeyspaceCore {
 
   /** Makes {@link firstChanged} report changes of the Latin-1 key, until {@link stopAwaiting} is called. */
   awaitChanges(key: string): void {
-    this.store.locateUnchecked(scratchLatin1(key), 0, key.length);
+    this.store.locateKeyUnchecked(scratchLatin1(key), 0, key.length);
     this.watches.await(key, this.store.hash);
   }
 
@@ -503,13 +520,24 @@ export class Keyspace extends KeyspaceCore {
    */
   modifiedSince(token: WatchToken): boolean {
     const key = fromLatin1(token.key);
-    const record = this.store.locateUnchecked(key, 0, key.length);
+    const record = this.store.locateKeyUnchecked(key, 0, key.length);
     const isThere = this.#checkHazardAndExpiry(record) !== 0;
     return (token.wasThere && !isThere) || this.watches.changedSince(token);
   }
 
   #lookUp(bytes: Uint8Array, start: number, end: number): number {
-    return this.#checkHazardAndExpiry(this.store.locate(bytes, start, end));
+    const record = this.#lookUpKey(bytes, start, end);
+    return this.tier === null ? record : this.#loaded(record);
+  }
+
+  /** The record may be a stub. */
+  #lookUpKey(bytes: Uint8Array, start: number, end: number): number {
+    return this.#checkHazardAndExpiry(this.store.locateKey(bytes, start, end));
+  }
+
+  #loaded(record: number): number {
+    if (record !== 0) this.found = this.store.loadLocated();
+    return this.found;
   }
 
   /** Notes the hazard of the key located last and checks its expiry. Returns the record, or 0 if it has expired. */
@@ -575,7 +603,7 @@ export class Keyspace extends KeyspaceCore {
     const start = (at << 2) + HEADER_BYTES;
     const end = start + arena.words[chunk][at + 2];
     const bytes = arena.bytes[chunk];
-    const type = TYPE_NAMES[this.store.records.typeOf(record)];
+    const type = TYPE_NAMES[this.store.records.valueTypeOf(record)];
     visit(bytes, clientNameStart(bytes, start, end), end, type);
   }
 

@@ -110,7 +110,7 @@ export class Prefetcher {
     const at = (record & UNIT_MASK) << WORD_SHIFT;
     const words = this.#arena.words[chunk];
     const valueAt = (at << 2) + HEADER_BYTES + words[at + 2];
-    if ((words[at] & TYPE_MASK) !== TYPE_STRING) {
+    if ((words[at] & TYPE_MASK) > TYPE_STRING) {
       return this.#readCollection(this.#arena.views[chunk].getInt32(valueAt, true));
     }
     const last = (valueAt + words[at + 3] - 1) >> 2;

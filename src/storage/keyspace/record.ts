@@ -13,7 +13,7 @@
  * access counter under an LFU policy (memory/access-times.ts).
  *
  * The three type bits hold 1 to 6 for the Redis types. Any further ("extended") type has 7 there, and the last byte of
- * the record's value is its type number.
+ * the record's value is its type number. The record of a cold key has 0 there (tier/stub.ts).
  */
 import { invariant } from '#base/invariant.ts';
 /**
@@ -91,6 +91,9 @@ export function tagOf(type: number): number {
 export function isValueType(type: number): type is ValueType {
   return type in TYPE_NAMES;
 }
+
+/** The type tag of a key whose value is in the tier (tier/stub.ts). It is not the number of a type. */
+export const STUB_TAG = 0;
 
 export const TYPE_MASK = 7;
 export const ENCODING_SHIFT = 3;

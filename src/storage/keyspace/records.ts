@@ -16,13 +16,15 @@ import {
   KEY_TIME_AT,
   NEXT_TIME_AT,
   ROOT_BYTES,
+  STUB_TAG,
   TIMED_HASH,
   TIMED_HASH_MASK,
   TYPE_MASK,
+  TYPE_STRING,
   type ValueType,
 } from './record.ts';
 
-/** The type of a record whose first word is `head`. */
+/** The type of a record whose first word is `head`. For a stub, it returns `STUB_TAG`, which matches no type. */
 export function typeOfRecord(arena: Arena, record: number, head: number): ValueType {
   const tag = head & TYPE_MASK;
   if (tag !== EXTENDED_TAG) return tag as ValueType;
@@ -74,6 +76,19 @@ export class Records {
   typeOf(record: number): ValueType {
     const head = this.#arena.words[record >>> CHUNK_SHIFT][(record & UNIT_MASK) << WORD_SHIFT];
     return typeOfRecord(this.#arena, record, head);
+  }
+
+  /** Like {@link typeOf}, but returns the type of the cold value for a stub. */
+  valueTypeOf(record: number): ValueType {
+    const type = this.typeOf(record);
+    if ((type as number) !== STUB_TAG) return type;
+    return this.#arena.bytes[record >>> CHUNK_SHIFT][lastByteOf(this.#arena, record)] as ValueType;
+  }
+
+  /** True if the record holds a root, unlike a string or a stub. */
+  isCollection(record: number): boolean {
+    const head = this.#arena.words[record >>> CHUNK_SHIFT][(record & UNIT_MASK) << WORD_SHIFT];
+    return (head & TYPE_MASK) > TYPE_STRING;
   }
 
   /** Stores the number of an extended type in its new record. */

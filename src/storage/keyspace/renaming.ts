@@ -22,6 +22,7 @@ type RenamingStore = Pick<
   | 'keepAbsence'
   | 'keeping'
   | 'locate'
+  | 'locateKey'
   | 'makeRecord'
   | 'record'
   | 'recorder'
@@ -44,7 +45,7 @@ export function rename(
   toEnd: number,
 ): void {
   store.admitted.check(from, fromStart, fromEnd);
-  if (store.locate(to, toStart, toEnd) !== 0) store.removeLocated();
+  if (store.locateKey(to, toStart, toEnd) !== 0) store.removeLocated();
   const old = store.locate(from, fromStart, fromEnd);
   invariant(old !== 0, 'the key to rename exists');
   store.beforeChange();
@@ -52,7 +53,7 @@ export function rename(
   const expiresAtMs = store.expiryOf(old);
   store.changedKey();
   store.takeOut();
-  store.locate(to, toStart, toEnd);
+  store.locateKey(to, toStart, toEnd);
   insertLike(store, old, to, toStart, toEnd);
   store.accessTimes.replacedWhole(old, store.record);
   store.lazyFree.releaseBlock(old);
@@ -79,13 +80,13 @@ export function copy(
   toEnd: number,
 ): void {
   store.admitted.check(from, fromStart, fromEnd);
-  if (store.locate(to, toStart, toEnd) !== 0) store.removeLocated();
+  if (store.locateKey(to, toStart, toEnd) !== 0) store.removeLocated();
   const old = store.locate(from, fromStart, fromEnd);
   invariant(old !== 0, 'the key to copy exists');
   const expiresAtMs = store.expiryOf(old);
   const type = store.records.typeOf(old);
   const root = type === TYPE_STRING ? 0 : store.values.copy(type, store.records.rootOf(old));
-  store.locate(to, toStart, toEnd);
+  store.locateKey(to, toStart, toEnd);
   insertLike(store, old, to, toStart, toEnd);
   if (root !== 0) store.records.setRootOf(store.record, root);
   store.setExpiry(expiresAtMs);

@@ -17,11 +17,17 @@ import { ExpiryHeap } from './memory/expiry-heap.ts';
 export const TABLE_ROOT_BYTES = Math.max(ROOT_BYTES, UNIT_BYTES);
 export const TABLE_ROOT_UNITS = (TABLE_ROOT_BYTES / UNIT_BYTES) | 0;
 
+/** A scan cursor is slot * 2^32 + hash. All keys below it have been visited. */
+export const SLOT_SPAN = 2 ** 32;
+
 export class SlotIndex {
   /** The block of all roots. */
   readonly roots: number;
   readonly counts = new Int32Array(TABLE_COUNT);
   readonly expiring = new Int32Array(TABLE_COUNT);
+  /** The memory that the stubs of each table save (tier/stub.ts), and the sum. */
+  readonly coldBytes = new Float64Array(TABLE_COUNT);
+  totalColdBytes = 0;
   readonly heap: ExpiryHeap;
   size = 0;
   expiringCount = 0;
@@ -32,8 +38,15 @@ export class SlotIndex {
     for (let slot = 0; slot < TABLE_COUNT; slot++) table.initialize(this.rootOf(slot));
   }
 
-  /** Sets a table's number of keys and number of keys with an expiry. */
-  setCounts(table: number, count: number, expiring: number): void {
+  addColdBytes(table: number, bytes: number): void {
+    if (bytes === 0) return;
+    this.coldBytes[table] += bytes;
+    this.totalColdBytes += bytes;
+  }
+
+  /** Sets a table's number of keys, number of keys with an expiry, and cold bytes. */
+  setCounts(table: number, count: number, expiring: number, coldBytes: number): void {
+    this.addColdBytes(table, coldBytes - this.coldBytes[table]);
     this.size += count - this.counts[table];
     this.counts[table] = count;
     this.expiringCount += expiring - this.expiring[table];

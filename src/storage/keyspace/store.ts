@@ -56,6 +56,8 @@ import {
 } from './record.ts';
 import { Records } from './records.ts';
 import { SlotIndex } from './slot-index.ts';
+import { Stubs } from './tier/stub.ts';
+import { Tier, type TierOptions } from './tier/tier.ts';
 import { LargeValues } from './transfer/large-values.ts';
 import { RecordReader } from './transfer/record-reader.ts';
 import { SnapshotScan } from './transfer/snapshot-scan.ts';
@@ -69,8 +71,12 @@ const MAX_CACHED_KEY_BYTES = 64;
 const NONE = new Uint8Array(0);
 
 export class Store implements TypeStore {
+  readonly hashSeed: readonly [number, number];
   readonly arena: Arena;
   readonly records: Records;
+  readonly stubs: Stubs;
+  /** Null without data tiering. */
+  readonly tier: Tier | null;
   readonly accessTimes: AccessTimes;
   readonly table: Table;
   readonly values: Values;
@@ -133,8 +139,15 @@ export class Store implements TypeStore {
   readonly #ownKey = new ByteRange();
   readonly #absentKey = new DataView(new ArrayBuffer(MAX_CACHED_KEY_BYTES));
 
-  constructor(hashSeed: readonly [number, number], watches: Watches, arena: Arena) {
+  constructor(
+    hashSeed: readonly [number, number],
+    watches: Watches,
+    arena: Arena,
+    tier: TierOptions | null = null,
+  ) {
+    this.hashSeed = hashSeed;
     this.arena = arena;
+    this.stubs = new Stubs(arena);
     this.records = new Records(arena);
     this.accessTimes = new AccessTimes(arena);
     this.watches = watches;
@@ -143,11 +156,12 @@ export class Store implements TypeStore {
     this.reader = new RecordReader(arena, new Values(arena, hashSeed, DECLARATIONS));
     this.index = new SlotIndex(arena, this.table);
     this.memory = new MemoryUse(this);
-    this.lazyFree = new LazyFree(arena, this.table, this.values, this.reader.values, this.large);
+    this.lazyFree = new LazyFree(this);
     this.undo = new UndoLog(this.lazyFree);
     this.prefetcher = new Prefetcher(arena, this.table);
     this.digest = new Digest(this);
     this.snapshotScan = new SnapshotScan(this);
+    this.tier = tier === null ? null : new Tier(this, tier);
   }
 
   /** Keys and fields with an earlier expiry time have expired. Replicated changes see none as expired. */
@@ -173,15 +187,35 @@ export class Store implements TypeStore {
 
   /**
    * Locates the key bytes[start, end), expired or not, and returns its record, or 0 if it does not exist. Throws if the
-   * key is not admitted for the running command (admitted-keys.ts).
+   * key is not admitted for the running command (admitted-keys.ts). A cold value is loaded.
    */
   locate(bytes: Uint8Array, start: number, end: number): number {
     this.admitted.check(bytes, start, end);
     return this.locateUnchecked(bytes, start, end);
   }
 
-  /** As {@link locate}, for a key that the keyspace itself chose, such as a watched, expired or evicted key. */
+  /** As {@link locate}, for a key that the keyspace itself chose. */
   locateUnchecked(bytes: Uint8Array, start: number, end: number): number {
+    const record = this.locateKeyUnchecked(bytes, start, end);
+    return this.tier === null ? record : this.loadLocated();
+  }
+
+  /** Loads the value of the key located last if it is cold, and returns its record. */
+  loadLocated(): number {
+    const { tier, record } = this;
+    if (tier === null || record === 0 || !this.stubs.isStub(record)) return record;
+    this.record = tier.load(record, this.index, this.slot, this.hash);
+    return this.record;
+  }
+
+  /** As {@link locate}, for a caller that needs no value: the record may be a stub. */
+  locateKey(bytes: Uint8Array, start: number, end: number): number {
+    this.admitted.check(bytes, start, end);
+    return this.locateKeyUnchecked(bytes, start, end);
+  }
+
+  /** As {@link locateKey}, for a key that the keyspace itself chose, such as a watched, expired or evicted key. */
+  locateKeyUnchecked(bytes: Uint8Array, start: number, end: number): number {
     if (bytes === this.#keyBytes && start === this.#keyStart && end === this.#keyEnd) {
       if (this.#isSame(bytes, start, end)) return this.record;
     }
@@ -356,6 +390,7 @@ export class Store implements TypeStore {
   /** Replaces the record located last, keeping its expiry. */
   replace(record: number): void {
     const old = this.record;
+    if (this.tier !== null) this.#countCold(old, -1);
     this.table.replace(this.index.rootOf(this.slot), this.hash, old, record);
     const heapPosition = this.records.heapPositionOf(old);
     if (heapPosition !== 0 && (this.records.isTimed(old) || this.records.isTimed(record))) {
@@ -371,6 +406,12 @@ export class Store implements TypeStore {
       this.index.heap.moved(heapPosition - 1, record);
     }
     this.record = record;
+  }
+
+  /** Accounts for a record that enters (1) or leaves (-1) the table of the key located last. */
+  #countCold(record: number, sign: number): void {
+    const { stubs } = this;
+    if (stubs.isStub(record)) this.index.addColdBytes(this.slot, sign * stubs.savedBytesOf(record));
   }
 
   /** Removes the record located last from the expiry heap. */
@@ -475,8 +516,9 @@ export class Store implements TypeStore {
   restore(record: number, expiresAtMs: number): void {
     const key = this.#ownKey;
     this.records.keyOf(record, key);
-    if (this.locate(key.bytes, key.start, key.end) !== 0) this.removeLocated();
+    if (this.locateKey(key.bytes, key.start, key.end) !== 0) this.removeLocated();
     this.insert(record);
+    this.#countCold(record, 1);
     this.setExpiry(expiresAtMs);
     this.forget();
     this.changedKey();
@@ -486,6 +528,7 @@ export class Store implements TypeStore {
   takeOut(): number {
     const { index, record, slot } = this;
     this.#leaveHeap();
+    if (this.tier !== null) this.#countCold(record, -1);
     this.table.remove(index.rootOf(slot), this.hash, record);
     index.counts[slot]--;
     index.size--;
@@ -530,7 +573,7 @@ export class Store implements TypeStore {
     this.records.keyOf(record, this.#ownKey);
     const { bytes, start, end } = this.#ownKey;
     this.forget();
-    if (this.locateUnchecked(bytes, start, end) === record) return true;
+    if (this.locateKeyUnchecked(bytes, start, end) === record) return true;
     this.snapshotScan.beforeChangeOfDropped(record, this.#ownKey);
     removeDroppedFromHeap(this, this.#ownKey);
     this.record = 0;
@@ -562,6 +605,7 @@ export class Store implements TypeStore {
   resetArena(): void {
     this.lazyFree.clear();
     this.large.forget();
+    this.tier?.forget();
     this.arena.clear();
     this.index = new SlotIndex(this.arena, this.table);
     this.stagedIndex = null;
@@ -586,7 +630,7 @@ export class Store implements TypeStore {
     this.records.keyOf(this.record, key);
     const { observer } = this.watches;
     if (observer !== null) {
-      observer.keyChanged(key, this.hash, exists ? this.records.typeOf(this.record) : null);
+      observer.keyChanged(key, this.hash, exists ? this.records.valueTypeOf(this.record) : null);
       if (this.watches.isOnlyObserved(this.hash)) return;
     }
     if (exists) this.watches.written(key.bytes, key.start, key.end);

@@ -69,6 +69,12 @@ export class Values {
     this.stream = this.of(TYPE_STREAM) as Stream;
   }
 
+  /** Makes hashes and sets iterate in an order that survives a spill and a load. */
+  orderTables(): void {
+    this.hash.orderTables();
+    this.set.orderTables();
+  }
+
   /** The data structure that the type's declaration created. */
   of(type: CollectionType): Collection {
     return this.#collections[type];

@@ -59,7 +59,7 @@ export interface OpListener {
 interface OpenValue {
   readonly type: ValueType;
   readonly isWanted: boolean;
-  /** The loader's address of the record, or 0 if it is not being loaded. */
+  /** The loader's number for the record, or 0 if it is not being loaded. */
   readonly record: number;
   /** Elements, or bytes of a string. */
   readonly size: number;
@@ -285,15 +285,13 @@ export class OpReader implements ElementSource, ElementVisitor {
   #load(isString: boolean, size: number): number {
     const loader = this.#loader;
     if (loader === null) return 0;
-    if (isString) {
-      const record = loader.beginString(this.#head, this.key, size);
-      if (record === 0) this.#duplicate();
-      return record;
-    }
-    const record = loader.begin(this.#head, this.key, size);
+    const record = isString
+      ? loader.beginString(this.#head, this.key, size)
+      : loader.begin(this.#head, this.key, size);
     if (record === 0) this.#duplicate();
-    loader.end();
-    return record;
+    const kept = loader.keepOpen?.(record) ?? record;
+    if (!isString) loader.end();
+    return kept;
   }
 
   #part(number: number): void {
@@ -321,7 +319,9 @@ export class OpReader implements ElementSource, ElementVisitor {
       value.received += count;
     }
     this.isLast = value.received === value.size;
-    if (this.isLast) this.#open.delete(id);
+    if (!this.isLast) return;
+    this.#open.delete(id);
+    this.#loader?.complete?.(value.record);
   }
 
   #chunks(value: OpenValue, firstIndex: number, count: number): void {

@@ -9,13 +9,17 @@ import { viewOf } from '#base/copy.ts';
 import { tableOf } from '#storage/keyspace/databases.ts';
 import { newKeyState } from '#storage/keyspace/digest/content-digest.ts';
 import { CHUNK_BYTES, type CollectionType, TYPE_STRING } from '#storage/keyspace/record.ts';
-import type { RecordHead, RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
+import type {
+  KeyedHead,
+  RecordHead,
+  RecordVisitor,
+} from '#storage/keyspace/transfer/record-visitor.ts';
 import type { LargeValue } from '#storage/keyspace/transfer/scan-visitor.ts';
 import type { ElementSource } from '#storage/keyspace/types/declaration.ts';
 import { DECLARATIONS } from '#storage/keyspace/types/declarations.ts';
 import type { ElementSink } from '#storage/keyspace/types/element-visitor.ts';
 import type { FileWriter } from './file-writer.ts';
-import type { KeyedHead, RecordWriter } from './record-writer.ts';
+import type { RecordWriter } from './record-writer.ts';
 
 /** A collection with more bytes or elements is written in parts. */
 const MAX_WHOLE_BYTES = 8 * 1024;

@@ -10,7 +10,7 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { ContentDigest } from '#storage/keyspace/digest/content-digest.ts';
 import { EXTENDED_TAG, tagOf, TYPE_STRING } from '#storage/keyspace/record.ts';
 import type { RecordReader } from '#storage/keyspace/transfer/record-reader.ts';
-import type { RecordHead } from '#storage/keyspace/transfer/record-visitor.ts';
+import type { KeyedHead } from '#storage/keyspace/transfer/record-visitor.ts';
 import type { LargeValue, ScanVisitor } from '#storage/keyspace/transfer/scan-visitor.ts';
 import { DECLARATIONS } from '#storage/keyspace/types/declarations.ts';
 import type { ElementVisitor } from '#storage/keyspace/types/element-visitor.ts';
@@ -39,11 +39,6 @@ const MAX_ELEMENT_BYTES = 16;
 /** An upper bound for a small collection, which has at most 64 elements in 4 KiB. */
 const MAX_SMALL_BYTES = 8 * 1024;
 const PIECE_BYTES = 32 * 1024;
-
-/** A record's metadata and key. */
-export interface KeyedHead extends RecordHead {
-  readonly key: ByteRange;
-}
 
 export class RecordWriter implements ScanVisitor, ElementVisitor {
   records = 0;
@@ -79,9 +74,9 @@ export class RecordWriter implements ScanVisitor, ElementVisitor {
     DECLARATIONS[type].visitElements(reader, this);
   }
 
-  /** Starts a record whose entire value follows and needs at most `valueBytes` bytes. */
-  beginWhole(record: KeyedHead, valueBytes: number): void {
+  beginWhole(record: KeyedHead, valueBytes: number): ElementVisitor {
     this.#begin(OP_WHOLE, record, valueBytes);
+    return this;
   }
 
   /** The number that the next large value must have. */

@@ -40,6 +40,11 @@ export class SnapshotWriter {
     return this.#state === 'abandoned';
   }
 
+  /** The last step ended early, because it waits for the tier file. */
+  get isWaiting(): boolean {
+    return this.#scan?.isWaiting ?? false;
+  }
+
   /** Starts a snapshot of the keyspace's current content. `graphBlocks` are written after the records. */
   begin(
     { snapshotScan }: KeyspaceCore,
@@ -56,13 +61,14 @@ export class SnapshotWriter {
   /**
    * Writes about `maxRecords` records or elements. Returns true once the file is complete, and never if it was
    * {@link abandoned}.
+   * @param mayBlock see `SnapshotScan.step`.
    */
-  step(maxRecords: number): boolean {
+  step(maxRecords: number, mayBlock = true): boolean {
     const scan = this.#scan;
     invariant(scan !== null, 'begin() must be called before step()');
     if (this.#state !== 'writing') return this.#state === 'done';
     if (this.#isScanned) return this.#writeGraphBlockOrFinish();
-    if (scan.begun === this.#number && !scan.step(maxRecords)) return false;
+    if (scan.begun === this.#number && !scan.step(maxRecords, mayBlock)) return false;
     this.#isScanned = scan.completed === this.#number;
     if (this.#isScanned) return this.#writeGraphBlockOrFinish();
     this.#state = 'abandoned';

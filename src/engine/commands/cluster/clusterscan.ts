@@ -10,7 +10,7 @@ import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
 import { clusterCommand, oneKey } from '#engine/commands/define.ts';
 import { isWanted, readScanOptions, type ScanOptions } from '#engine/commands/scan-options.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
-import { SLOT_SPAN } from '#storage/keyspace/key-scan.ts';
+import { SLOT_SPAN } from '#storage/keyspace/slot-index.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 

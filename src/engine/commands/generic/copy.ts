@@ -21,7 +21,7 @@ function run(context: CommandContext): void {
   const found = keyExists(context, 1);
   keyspace.countsLookUps = false;
   const target = context.keyInDatabase(2, database);
-  if (!found || (keyspace.find(target, 0, target.length) !== 'none' && !replace)) {
+  if (!found || (keyspace.findKey(target, 0, target.length) !== 'none' && !replace)) {
     reply.integer(0);
     return;
   }

@@ -8,7 +8,7 @@ function run(context: CommandContext): void {
 }
 
 function keyExists({ args, keyspace }: CommandContext, i: number): boolean {
-  return keyspace.inspect(args.bytes, args.start(i), args.end(i)) !== 'none';
+  return keyspace.findKey(args.bytes, args.start(i), args.end(i), false) !== 'none';
 }
 
 export const exists = genericCommand({
@@ -19,6 +19,7 @@ export const exists = genericCommand({
   complexity: 'O(N), N = keys',
   flags: ['readonly', 'fast'],
   keys: [remainingKeys(1, ['RO'])],
+  ignoresValues: true,
   arguments: [KEYS],
   tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
   run,

@@ -13,7 +13,7 @@ export function sameKey({ args }: CommandContext): boolean {
 
 /** Returns whether the key in argument `i` exists. The lookup counts as an access. */
 export function keyExists({ args, keyspace }: CommandContext, i: number): boolean {
-  return keyspace.find(args.bytes, args.start(i), args.end(i)) !== 'none';
+  return keyspace.findKey(args.bytes, args.start(i), args.end(i)) !== 'none';
 }
 
 /**

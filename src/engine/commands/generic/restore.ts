@@ -25,7 +25,7 @@ function run(context: CommandContext): void {
   const end = args.end(1);
   const options = readOptions(context);
   if (options === null) return;
-  const keyExists = keyspace.peek(bytes, start, end) !== 'none';
+  const keyExists = keyspace.findKey(bytes, start, end, false) !== 'none';
   if (keyExists && !options.replace) {
     reply.error(ERRORS.busyKey);
     return;

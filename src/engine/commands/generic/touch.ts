@@ -10,7 +10,7 @@ function run(context: CommandContext): void {
 }
 
 function touchOne({ args, keyspace }: CommandContext, i: number): boolean {
-  return keyspace.find(args.bytes, args.start(i), args.end(i)) !== 'none';
+  return keyspace.findKey(args.bytes, args.start(i), args.end(i)) !== 'none';
 }
 
 export const touch = genericCommand({
@@ -21,6 +21,7 @@ export const touch = genericCommand({
   complexity: 'O(N), N = keys',
   flags: ['readonly', 'fast'],
   keys: [remainingKeys(1, ['RO'])],
+  ignoresValues: true,
   arguments: [KEYS],
   tips: ['request_policy:multi_shard', 'response_policy:agg_sum'],
   run,

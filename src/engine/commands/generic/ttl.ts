@@ -10,7 +10,7 @@ function replyExpiry(
   unit: 'seconds' | 'milliseconds',
   relative: boolean,
 ): void {
-  if (keyspace.inspect(args.bytes, args.start(1), args.end(1)) === 'none') {
+  if (keyspace.findKey(args.bytes, args.start(1), args.end(1), false) === 'none') {
     reply.integer(-2);
     return;
   }
@@ -27,6 +27,7 @@ const READS_EXPIRY = {
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   keys: [oneKey(1, ['RO', 'access'])],
+  ignoresValues: true,
   arguments: [KEY],
 } as const;
 

@@ -3,7 +3,7 @@ import { genericCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 
 function run({ args, keyspace, reply }: CommandContext): void {
-  reply.simple(keyspace.inspect(args.bytes, args.start(1), args.end(1)));
+  reply.simple(keyspace.findKey(args.bytes, args.start(1), args.end(1), false));
 }
 
 export const type = genericCommand({
@@ -14,6 +14,7 @@ export const type = genericCommand({
   complexity: 'O(1)',
   flags: ['readonly', 'fast'],
   keys: [oneKey(1, ['RO'])],
+  ignoresValues: true,
   arguments: [KEY],
   run,
 });

@@ -1,4 +1,5 @@
 /** Types for the data behind INFO. The member collects it, and `info-sections.ts` converts it to Redis fields. */
+import type { TierStatistics } from '#storage/keyspace/tier/tier.ts';
 import type { DatabaseStats } from '#storage/keyspace/keyspace.ts';
 import type { SearchTotals } from '#engine/search/distributed/service.ts';
 import type { EngineIdentity } from './version.ts';
@@ -138,6 +139,8 @@ export interface InfoData {
     /** The number of allocations that compaction has moved. */
     readonly compactionMoves: number;
   };
+  /** Null without data tiering. */
+  readonly tier: TierStatistics | null;
   readonly scripts: {
     /** The number of cached scripts and the size of their source. */
     readonly count: number;

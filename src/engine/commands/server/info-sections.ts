@@ -21,6 +21,25 @@ function search({ search: totals }: InfoData): Fields {
   ];
 }
 
+function tiering({ tier }: InfoData): Fields {
+  if (tier === null) return [['tiering_enabled', 0]];
+  return [
+    ['tiering_enabled', 1],
+    ['tier_resident_limit_bytes', tier.limitBytes],
+    ['tier_resident_bytes', tier.hotBytes],
+    ['tier_ineligible_bytes', tier.ineligibleBytes],
+    ['tier_cold_bytes', tier.coldBytes],
+    ['tier_cold_keys', tier.coldKeys],
+    ['tier_file_bytes', tier.fileBytes],
+    ['tier_full', tier.isFull ? 1 : 0],
+    ['tier_spills', tier.spills],
+    ['tier_loads', tier.loads],
+    ['tier_blocking_loads', tier.blockingLoads],
+    ['tier_read_bytes', tier.readBytes],
+    ['tier_written_bytes', tier.writtenBytes],
+  ];
+}
+
 function server(data: InfoData): Fields {
   const { engine } = data;
   const isValkey = engine.name === 'valkey';
@@ -370,6 +389,7 @@ export const SECTIONS: Readonly<Record<string, Section>> = {
     fields: ({ clusterMode }) => [['cluster_enabled', clusterMode ? 1 : 0]],
   },
   search: { title: 'Search', byDefault: false, fields: search },
+  tiering: { title: 'Tiering', byDefault: false, fields: tiering },
   keyspace: { title: 'Keyspace', byDefault: true, fields: keyspace },
   holdfast: { title: 'Holdfast', byDefault: true, fields: (data) => Object.entries(data.holdfast) },
 };

@@ -148,16 +148,23 @@ export class ServerSettings {
   maxStringBytes = 0;
   /** `maxmemory`; 0 for none. */
   maxmemoryBytes = 0;
+  /** The limit on the data in memory: `max-resident-bytes` with data tiering, and otherwise `maxmemory`. */
+  residentLimitBytes = 0;
   /** `hll-sparse-max-bytes`. */
   maxSparseBytes = 0;
   /** `notify-keyspace-events` as a bit mask. The text form omits some classes. */
   eventClasses = 0;
   readonly #limits: EncodingLimits;
+  readonly #maxResidentBytes: number;
   readonly #values = new Map<string, string>();
   #lastParameters: ReadonlyMap<string, string> = new Map();
 
-  /** @param limits updated whenever the setting of the same name changes. */
-  constructor(limits: EncodingLimits) {
+  /**
+   * @param limits updated whenever the setting of the same name changes.
+   * @param maxResidentBytes 0 without data tiering.
+   */
+  constructor(limits: EncodingLimits, maxResidentBytes = 0) {
+    this.#maxResidentBytes = maxResidentBytes;
     this.#limits = limits;
     for (const [name, [, value]] of Object.entries(DEFAULTS)) this.#values.set(name, value);
     this.#derive();
@@ -167,6 +174,7 @@ export class ServerSettings {
   #derive(): void {
     this.maxStringBytes = Math.min(this.number('proto-max-bulk-len'), LONGEST_BYTES);
     this.maxmemoryBytes = this.number('maxmemory');
+    this.residentLimitBytes = this.#maxResidentBytes || this.maxmemoryBytes;
     this.maxSparseBytes = this.number('hll-sparse-max-bytes');
   }
 

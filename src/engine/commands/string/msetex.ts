@@ -46,7 +46,7 @@ function allKeysAre(context: CommandContext, end: number, present: boolean): boo
 }
 
 function exists({ args, keyspace }: CommandContext, i: number): boolean {
-  return keyspace.find(args.bytes, args.start(i), args.end(i)) !== 'none';
+  return keyspace.findKey(args.bytes, args.start(i), args.end(i)) !== 'none';
 }
 
 export const msetex = stringCommand({

@@ -11,7 +11,7 @@ function run(context: CommandContext): void {
     return;
   }
   for (let i = 1; i < args.count; i += 2) {
-    if (keyspace.find(args.bytes, args.start(i), args.end(i)) !== 'none') {
+    if (keyspace.findKey(args.bytes, args.start(i), args.end(i)) !== 'none') {
       reply.integer(0);
       return;
     }

@@ -45,7 +45,7 @@ export function runSet(context: CommandContext, form: 'set' | 'set with comparis
     if (isThere) replyValue(context);
     else reply.null();
   } else {
-    isThere = keyspace.find(args.bytes, args.start(1), args.end(1)) !== 'none';
+    isThere = keyspace.findKey(args.bytes, args.start(1), args.end(1)) !== 'none';
   }
   if (!compares || condition === (isThere ? 'NX' : 'XX')) {
     if (!options.get) reply.null();
@@ -69,12 +69,15 @@ function compare(
   return found === 'none' ? wantsDifference(condition) : meetsCondition(context, condition, at);
 }
 
+const READS: readonly KeyFlag[] = ['RW', 'access', 'update'];
+const OVERWRITES: readonly KeyFlag[] = ['OW', 'update'];
+
 /** Without GET the key is only written. */
 function keyFlags(args: Arguments): readonly KeyFlag[] {
   for (let at = 3; at < args.count; at++) {
-    if (args.equalsIgnoreCase(at, 'GET')) return ['RW', 'access', 'update'];
+    if (args.equalsIgnoreCase(at, 'GET')) return READS;
   }
-  return ['OW', 'update'];
+  return OVERWRITES;
 }
 
 export const set = stringCommand({

@@ -6,7 +6,7 @@ import { setToArgument } from './find-string.ts';
 
 function run(context: CommandContext): void {
   const { args, keyspace, reply } = context;
-  if (keyspace.find(args.bytes, args.start(1), args.end(1)) !== 'none') {
+  if (keyspace.findKey(args.bytes, args.start(1), args.end(1)) !== 'none') {
     reply.integer(0);
     return;
   }

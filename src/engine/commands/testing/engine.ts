@@ -17,6 +17,7 @@ import { engineOf } from '#engine/commands/server/version.ts';
 import { admittedCommands, COMMANDS } from '#engine/commands/table.ts';
 import { testArena } from '#storage/data/testing/arena.ts';
 import { Keyspace } from '#storage/keyspace/keyspace.ts';
+import { testTier } from '#storage/keyspace/testing/memory-file.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 import { RequestDecoder } from '#protocol/resp/decoder.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
@@ -55,7 +56,7 @@ export class Engine {
 
   constructor(hashSeed: readonly [number, number] = [1, 2], level?: EngineVersion) {
     this.#index = level === undefined ? INDEX : new CommandIndex(admittedCommands(true, level));
-    this.keyspace = new Keyspace({ hashSeed, arena: testArena() });
+    this.keyspace = new Keyspace({ hashSeed, arena: testArena(), tier: testTier() });
     this.#settings = new ServerSettings(this.keyspace.limits);
     this.keyspace.nowMs = 1_700_000_000_000;
   }
@@ -80,7 +81,7 @@ export class Engine {
 
   /** Returns a replica keyspace with all logged effects applied. */
   replica(): Keyspace {
-    const replica = new Keyspace({ hashSeed: [3, 4] });
+    const replica = new Keyspace({ hashSeed: [3, 4], tier: testTier() });
     replica.role = 'replica';
     replica.recording = false;
     const effects = this.keyspace.effects.copy();
@@ -115,6 +116,7 @@ export class Engine {
       return;
     }
     spec.run(this.#context(args, spec));
+    this.keyspace.tier?.relieve();
   }
 
   #crossesSlots(spec: CommandSpec, args: Arguments): boolean {

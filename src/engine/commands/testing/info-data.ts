@@ -57,6 +57,7 @@ export function infoData(statistics: InfoCommandStatistics): InfoData {
       logBufferBytes: 0,
       compactionMoves: 0,
     },
+    tier: null,
     scripts: {
       count: 2,
       textBytes: 100,

@@ -23,6 +23,7 @@ export const watch = transactionCommand({
   complexity: 'O(1) per key',
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
   keys: [remainingKeys(1, ['RO'])],
+  ignoresValues: true,
   scope: 'keys',
   arguments: [KEYS],
   run,

@@ -111,7 +111,7 @@ export class Backfill {
     do {
       cursor = this.#keyspace.indexSource.scan(table, cursor, KEYS_PER_SCAN, visit);
       for (const doc of found.splice(0)) {
-        while (!fitsBackfill(this.#keyspace.memoryBytes, this.#limits.maxmemoryBytes))
+        while (!fitsBackfill(this.#keyspace.hotBytes, this.#limits.residentLimitBytes))
           yield* this.#awaitMemory();
         if (contents.documents.has(doc, DOC_FLAG.dirty) && this.#budget.spend(contents.update(doc)))
           yield;

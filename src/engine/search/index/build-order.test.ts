@@ -9,7 +9,7 @@ test('if only one of two indexes fits after a restart, the older one is complete
   const host = new TestHost();
   const client = host.connect();
   for (let i = 0; i < 3000; i++) client.send('HSET', `k${i}`, 't', `a${i} b${i} c${i}`);
-  const limits = { maxmemoryBytes: 0, resultBytes: 1 << 20 };
+  const limits = { residentLimitBytes: 0, resultBytes: 1 << 20 };
   const indexes = new Indexes(host.keyspace, new VectorStore(testPlatform), limits);
   const schema = parseSchema(['SCHEMA', 't', 'TEXT']);
   const build = (...ids: number[]) => {
@@ -18,6 +18,6 @@ test('if only one of two indexes fits after a restart, the older one is complete
     return ids.map((id) => indexes.get(id)?.statistics().documents === 3000);
   };
   expect(build(1)).toEqual([true]);
-  limits.maxmemoryBytes = host.keyspace.memoryBytes + indexes.memoryBytes / 2;
+  limits.residentLimitBytes = host.keyspace.memoryBytes + indexes.memoryBytes / 2;
   expect(build(2, 3)).toEqual([true, false]);
 });

@@ -14,7 +14,7 @@ import {
 import { type DocumentReader, IndexingError } from '#engine/search/documents/document-reader.ts';
 import { HashReader } from '#engine/search/documents/hash-reader.ts';
 import { JsonReader } from '#engine/search/documents/json-reader.ts';
-import { BYTES_PER_UNIT } from '#engine/search/limits.ts';
+import { BYTES_PER_UNIT, LOAD_UNITS } from '#engine/search/limits.ts';
 import type { IndexSchema } from '#engine/search/schema/schema.ts';
 import type { VectorStore } from '#engine/vectors/store.ts';
 import type { DocSet } from './doc-set.ts';
@@ -126,6 +126,11 @@ export class IndexContents {
     return record !== 0 && reader.open(record) ? record : 0;
   }
 
+  /** Returns the work units of the cold documents that were opened since the last call. */
+  takeLoadUnits(): number {
+    return this.#keyspace.indexSource.takeBlockingLoads() * LOAD_UNITS;
+  }
+
   /** Opens a document that was refreshed in this step. */
   openIndexed(doc: number): DocumentReader {
     const record = this.open(doc);
@@ -152,7 +157,8 @@ export class IndexContents {
     if (analyzed !== null || reader.fieldExpiryMs !== Infinity) {
       terms += this.#addTerms(doc, record, analyzed ?? this.analyzer.empty());
     }
-    return DOCUMENT_UNITS + terms * TERM_UNITS + reader.bytesRead / BYTES_PER_UNIT;
+    const readUnits = reader.bytesRead / BYTES_PER_UNIT + this.takeLoadUnits();
+    return DOCUMENT_UNITS + terms * TERM_UNITS + readUnits;
   }
 
   #noteFailure({ bytes, start, end }: ByteRange, message: string): void {

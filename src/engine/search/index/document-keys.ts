@@ -7,7 +7,7 @@ import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { KeyObserver } from '#storage/keyspace/watches.ts';
 import { Analyzer } from '#engine/search/documents/analyzer.ts';
 import { type DocumentReader, IndexingError } from '#engine/search/documents/document-reader.ts';
-import { BYTES_PER_UNIT, StepBudget } from '#engine/search/limits.ts';
+import { BYTES_PER_UNIT, LOAD_UNITS, StepBudget } from '#engine/search/limits.ts';
 import type { IndexSchema } from '#engine/search/schema/schema.ts';
 import { createReader } from './contents.ts';
 import { KeyFilter, MAX_KEY_BYTES } from './key-filter.ts';
@@ -77,6 +77,7 @@ export class DocumentKeys {
     const reader = this.#reader;
     this.#key.set(name, new DataView(name.buffer), 0, name.length);
     const record = this.#source.find(this.#key, hash, reader.type);
+    this.#budget.charge(this.#source.takeBlockingLoads() * LOAD_UNITS);
     if (record === 0 || !reader.open(record)) return false;
     try {
       const key = (): string => latin1(name, clientNameStart(name, 0, name.length));

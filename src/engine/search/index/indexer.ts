@@ -51,6 +51,8 @@ export class Indexer {
   /** Makes an existing document agree with its key until the step ends. Returns true if queries can find it. */
   refresh(doc: number, budget: StepBudget): boolean {
     if (this.#isOutdated(doc)) budget.charge(this.#updateNow(doc));
+    // The caller opens the document afterward, so this charges for the previous one.
+    budget.charge(this.contents.takeLoadUnits());
     return this.contents.documents.has(doc, DOC_FLAG.indexed);
   }
 

@@ -108,11 +108,11 @@ test('deleted keys count as free at once, and leave no index memory behind', () 
 test('a backfill pauses at maxmemory and resumes when the limit rises', () => {
   const harness = filled(2000);
   harness.recreate();
-  harness.limits.maxmemoryBytes = harness.keyspace.memoryBytes + 50_000;
+  harness.limits.residentLimitBytes = harness.keyspace.memoryBytes + 50_000;
   while (harness.indexes.work());
   expect(harness.index.statistics().documents).toBeLessThan(1000);
   expect(() => harness.keys('*')).toThrow(/^OOM /);
-  harness.limits.maxmemoryBytes = 0;
+  harness.limits.residentLimitBytes = 0;
   expect(harness.search('word', 'COUNT')).toEqual([2000]);
 });
 

@@ -88,15 +88,15 @@ export class Indexes implements KeyObserver {
   /** Rebuilds the index with the most unused memory if other data needs that memory. Returns true if it did. */
   #rebuildIfSparse(): boolean {
     const indexes = this.#indexes;
-    const { maxmemoryBytes } = this.#environment.limits;
-    const { memoryBytes, indexSource } = this.#environment.keyspace;
+    const { residentLimitBytes } = this.#environment.limits;
+    const { hotBytes, indexSource } = this.#environment.keyspace;
     const unusedBytes = indexes.reduce((sum, index) => sum + index.unusedBytes, 0);
     indexSource.setUnusedMemory(unusedBytes);
-    if (maxmemoryBytes === 0 || this.isBuilding) return false;
-    const heldBytes = memoryBytes + unusedBytes;
+    if (residentLimitBytes === 0 || this.isBuilding) return false;
+    const heldBytes = hotBytes + unusedBytes;
     if (
-      heldBytes <= maxmemoryBytes * MAX_RESIDENT_RATIO ||
-      !fitsBackfill(memoryBytes, maxmemoryBytes)
+      heldBytes <= residentLimitBytes * MAX_RESIDENT_RATIO ||
+      !fitsBackfill(hotBytes, residentLimitBytes)
     )
       return false;
     indexes
@@ -111,7 +111,10 @@ export class Indexes implements KeyObserver {
    */
   #rebuildIfTooLarge(): boolean {
     const { keyspace, limits } = this.#environment;
-    if (limits.maxmemoryBytes === 0 || keyspace.memoryBytes <= maxHeldBytes(limits.maxmemoryBytes))
+    if (
+      limits.residentLimitBytes === 0 ||
+      keyspace.hotBytes <= maxHeldBytes(limits.residentLimitBytes)
+    )
       return false;
     const growing = this.#indexes.find((index) => index.isOverdrawn);
     growing?.rebuild();

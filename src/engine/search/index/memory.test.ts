@@ -20,13 +20,13 @@ function full(): IndexHarness {
   const harness = new IndexHarness(`PREFIX 1 k SCHEMA t TAG v ${VECTOR}`);
   for (let n = 0; n < COUNT; n++) put(harness, n);
   settle(harness);
-  harness.limits.maxmemoryBytes = harness.keyspace.memoryBytes;
+  harness.limits.residentLimitBytes = harness.keyspace.memoryBytes;
   return harness;
 }
 
 function paused(): IndexHarness {
   const harness = full();
-  harness.limits.maxmemoryBytes *= 0.7;
+  harness.limits.residentLimitBytes *= 0.7;
   harness.recreate();
   settle(harness);
   expect(() => harness.keys('*')).toThrow(/^OOM /);
@@ -41,7 +41,7 @@ function expireMost(harness: IndexHarness): void {
   const before = harness.keyspace.memoryBytes;
   for (let n = COUNT / 10; n < COUNT; n++) harness.setExpiry(`k${n}`, harness.keyspace.nowMs + 1);
   // The expiry heap keeps its first page.
-  harness.limits.maxmemoryBytes += harness.keyspace.memoryBytes - before;
+  harness.limits.residentLimitBytes += harness.keyspace.memoryBytes - before;
   harness.keyspace.nowMs += 2;
   harness.keyspace.expireSlice(COUNT);
 }
@@ -82,10 +82,10 @@ test.each<[string, (harness: IndexHarness) => unknown]>([
 ])('%s keys frees the memory of a complete or paused index', (_, remove) => {
   for (const harness of [full(), paused()]) {
     const { keyspace, limits } = harness;
-    limits.maxmemoryBytes = harness.indexes.memoryBytes * 0.9;
+    limits.residentLimitBytes = harness.indexes.memoryBytes * 0.9;
     remove(harness);
     settle(harness);
-    expect(keyspace.memoryBytes).toBeLessThan(limits.maxmemoryBytes);
+    expect(keyspace.memoryBytes).toBeLessThan(limits.residentLimitBytes);
     expect(harness.keys('*')).toHaveLength(keyspace.size);
   }
 });
@@ -95,7 +95,7 @@ test('eviction removes about one document for each new one', () => {
   const { keyspace, limits } = harness;
   keyspace.eviction.rules = { policy: 'allkeys-random', samples: 1, logFactor: 1, decayMinutes: 1 };
   for (let n = COUNT; n < 2 * COUNT; n++) {
-    keyspace.eviction.slice(limits.maxmemoryBytes, COUNT);
+    keyspace.eviction.slice(limits.residentLimitBytes, COUNT);
     put(harness, n);
     if (n % 20 === 0) settle(harness);
   }
@@ -107,7 +107,7 @@ test('a query waits for a paused backfill if eviction can free memory', () => {
   const { keyspace, limits, indexes } = harness;
   keyspace.eviction.rules = { policy: 'allkeys-random', samples: 1, logFactor: 1, decayMinutes: 1 };
   harness.betweenSteps = () => {
-    keyspace.eviction.slice(limits.maxmemoryBytes, 10);
+    keyspace.eviction.slice(limits.residentLimitBytes, 10);
     indexes.work();
   };
   expect(indexes.isBuilding).toBe(true);
@@ -132,8 +132,8 @@ test('a sparse index is rebuilt only when other keys need its memory', () => {
   const { keyspace, limits, index } = harness;
   deleteMost(harness);
   settle(harness);
-  expect(index.unusedBytes).toBeGreaterThan(limits.maxmemoryBytes / 3);
-  for (let n = 0; keyspace.memoryBytes < limits.maxmemoryBytes; n++)
+  expect(index.unusedBytes).toBeGreaterThan(limits.residentLimitBytes / 3);
+  for (let n = 0; keyspace.memoryBytes < limits.residentLimitBytes; n++)
     harness.set(`s${n}`, 'x'.repeat(1000));
   const { memoryBytes } = index;
   harness.indexes.work();
@@ -147,21 +147,21 @@ function uniqueWords(from: number, count: number): string {
 
 test('writes wait for indexing once the pending documents might not fit', () => {
   const harness = new IndexHarness('SCHEMA t TEXT');
-  harness.limits.maxmemoryBytes = harness.keyspace.memoryBytes + 8_000_000;
+  harness.limits.residentLimitBytes = harness.keyspace.memoryBytes + 8_000_000;
   let count = 0;
-  for (; harness.keyspace.memoryBytes < harness.limits.maxmemoryBytes; count++) {
+  for (; harness.keyspace.memoryBytes < harness.limits.residentLimitBytes; count++) {
     harness.put(`k${count}`, { t: uniqueWords(count * 4000, 4000) });
     if (harness.indexes.isOverdrawn) settle(harness);
   }
   settle(harness);
-  expect(harness.keyspace.memoryBytes).toBeLessThan(1.15 * harness.limits.maxmemoryBytes);
+  expect(harness.keyspace.memoryBytes).toBeLessThan(1.15 * harness.limits.residentLimitBytes);
   expect(harness.indexes.isBacklogged).toBe(false);
   expect(harness.index.statistics().documents).toBe(count);
 });
 
 test('if one transaction writes more documents than fit, indexing pauses and queries fail', () => {
   const harness = new IndexHarness('SCHEMA t TEXT');
-  harness.limits.maxmemoryBytes = 6_000_000;
+  harness.limits.residentLimitBytes = 6_000_000;
   for (let n = 0; n < 130; n++) harness.put(`k${n}`, { t: uniqueWords(n * 4000, 4000) });
   settle(harness);
   expect(harness.keyspace.memoryBytes).toBeLessThan(7_000_000);

@@ -110,8 +110,8 @@ export class SearchIndex {
     if (pendingBytes <= MIN_PENDING_BYTES) return false;
     if (pendingBytes > MAX_PENDING_BYTES) return true;
     const { keyspace, limits } = this.#environment;
-    const finalBytes = keyspace.memoryBytes + pendingBytes * INDEX_BYTES_PER_BYTE;
-    return limits.maxmemoryBytes > 0 && finalBytes > limits.maxmemoryBytes;
+    const finalBytes = keyspace.hotBytes + pendingBytes * INDEX_BYTES_PER_BYTE;
+    return limits.residentLimitBytes > 0 && finalBytes > limits.residentLimitBytes;
   }
 
   get isInFirstBackfill(): boolean {

@@ -33,7 +33,7 @@ export function vectorOf(...elements: number[]): string {
 }
 
 export class IndexHarness extends Driver {
-  readonly limits = { maxmemoryBytes: 0, resultBytes: 1 << 24, stepUnits: 1000 };
+  readonly limits = { residentLimitBytes: 0, resultBytes: 1 << 24, stepUnits: 1000 };
   /** The number of chunks that a new index can allocate. */
   arenaChunks = 64;
   readonly vectors = new VectorStore(testPlatform);

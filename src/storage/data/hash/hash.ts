@@ -15,6 +15,7 @@ import { copyBytes, viewOf } from '#base/copy.ts';
 import type { Prng } from '#base/prng.ts';
 import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
 import type { Arena } from '#storage/data/arena.ts';
+import { OrderedEntries } from '#storage/data/ordered-entries.ts';
 import { ROOT_BYTES, TABLE, Table } from '#storage/data/table.ts';
 import { Packed } from './packed.ts';
 
@@ -27,6 +28,8 @@ export class Hash {
   readonly #arena: Arena;
   readonly #packed: Packed;
   readonly #table: Table;
+  /** Iterates over a hash that is not packed. */
+  #entries: Pick<Table, 'begin' | 'next'>;
   #open = 0;
   #openIsPacked = true;
   /** In a packed hash, the block offset of the pair that `first` or `next` selected. */
@@ -47,6 +50,12 @@ export class Hash {
     this.#arena = arena;
     this.#packed = new Packed(arena);
     this.#table = new Table(arena, 0, hashSeed);
+    this.#entries = this.#table;
+  }
+
+  /** Makes {@link first} and {@link next} follow an order that depends only on the fields, which is slower. */
+  orderTables(): void {
+    this.#entries = new OrderedEntries(this.#arena, this.#table);
   }
 
   /** The root of a new, empty hash. */
@@ -90,15 +99,15 @@ export class Hash {
   /** Moves to the first field. Returns false if the hash is empty. */
   first(): boolean {
     if (!this.#openIsPacked) {
-      this.#table.begin(this.#open);
-      return this.#selectEntryIfAny(this.#table.next());
+      this.#entries.begin(this.#open);
+      return this.#selectEntryIfAny(this.#entries.next());
     }
     return this.#selectAt(this.#packed.first(this.#open));
   }
 
   /** Moves to the field after the one that `first` or `next` selected. */
   next(): boolean {
-    if (!this.#openIsPacked) return this.#selectEntryIfAny(this.#table.next());
+    if (!this.#openIsPacked) return this.#selectEntryIfAny(this.#entries.next());
     const at = ((this.#open & UNIT_MASK) << BYTE_SHIFT) + this.#at;
     return this.#selectAt(this.#packed.after(this.#open, at));
   }

@@ -24,6 +24,11 @@ export class SetValue {
     return this.#hash.root;
   }
 
+  /** See {@link Hash.orderTables}. */
+  orderTables(): void {
+    this.#hash.orderTables();
+  }
+
   /** The root of a new, empty set. */
   create(): number {
     return this.#hash.create();

@@ -38,7 +38,17 @@ export interface DigestPassStore {
   /** Slot and hash of the key located last. */
   readonly slot: number;
   readonly hash: number;
-  locateUnchecked(bytes: Uint8Array, start: number, end: number): number;
+  locateKeyUnchecked(bytes: Uint8Array, start: number, end: number): number;
+}
+
+/** Adds the whole record that the reader is at. A cold value is not read. */
+export function addRecord(reader: RecordReader, content: ContentDigest): void {
+  if (reader.isCold) {
+    content.addSum(reader.coldDigest);
+    return;
+  }
+  content.begin(reader.type, reader.expiresAtMs, reader.key);
+  DECLARATIONS[reader.type].visitElements(reader, content);
 }
 
 export class DigestPass {
@@ -92,8 +102,8 @@ export class DigestPass {
       this.#large.push(latin1(key.bytes, key.start, key.end));
       return;
     }
-    this.#content.begin(type, reader.expiresAtMs, key);
-    DECLARATIONS[type].visitElements(reader, this.#content);
+    addRecord(reader, this.#content);
+    if (reader.isCold) return;
     this.#leftBytes -= type === TYPE_STRING ? reader.value.length : PACKED_BYTES;
   };
 
@@ -101,7 +111,7 @@ export class DigestPass {
     const store = this.#store;
     const { reader, digest } = store;
     const name = this.#large[this.#large.length - 1];
-    const record = store.locateUnchecked(fromLatin1(name), 0, name.length);
+    const record = store.locateKeyUnchecked(fromLatin1(name), 0, name.length);
     if (record !== 0) reader.read(record, store.index.heap);
     if (record !== 0 && reader.isLarge) {
       const value = digest.ofValue(store.slot, store.hash, name);
@@ -109,6 +119,9 @@ export class DigestPass {
       this.#value ??= value;
       if (value === this.#value && !this.#continueValue(value)) return;
       if (value.bytes < MIN_CACHED_BYTES) digest.forgetValue(store.slot, store.hash);
+    } else if (record !== 0) {
+      // A spill, or a load that packed the value, leaves the slot clean.
+      addRecord(reader, this.#content);
     }
     this.#large.pop();
     this.#value = null;

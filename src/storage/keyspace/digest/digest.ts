@@ -10,9 +10,8 @@
  * Invariants: the cached digest of a clean slot is correct; no digest is cached for a value that has changed.
  */
 import { TABLE_COUNT } from '#storage/keyspace/databases.ts';
-import { DECLARATIONS } from '#storage/keyspace/types/declarations.ts';
 import { ContentDigest, digestText, type DigestWords } from './content-digest.ts';
-import { DigestPass, type DigestPassStore } from './digest-pass.ts';
+import { addRecord, DigestPass, type DigestPassStore } from './digest-pass.ts';
 import { ValueDigest } from './value-digest.ts';
 
 const WORDS = 4;
@@ -134,8 +133,7 @@ export class Digest {
   #add(record: number, content: ContentDigest): void {
     const { index, reader } = this.#store;
     reader.read(record, index.heap);
-    content.begin(reader.type, reader.expiresAtMs, reader.key);
-    DECLARATIONS[reader.type].visitElements(reader, content);
+    addRecord(reader, content);
   }
 
   #keep(slot: number, content: ContentDigest): void {

@@ -52,12 +52,14 @@ export class EffectApplier {
   apply(bytes: Uint8Array, start: number, end: number): void {
     this.#open(bytes, start, end);
     const reader = this.#reader;
+    const { tier } = this.#store;
     let completeTo = start;
     try {
       while (reader.left > 0) {
         if (reader.at >= completeTo) completeTo = this.#prefetcher.read(bytes, reader.at, end);
         if (reader.at >= completeTo) throw new TruncatedError(MALFORMED);
         this.#applyChecked(reader.uint8() as EffectOp);
+        if (tier !== null) tier.relieve();
       }
     } catch (error) {
       // Operands are read before the key changes, so a truncated effect has changed nothing.
@@ -147,7 +149,7 @@ export class EffectApplier {
       default:
         this.#undoChange(op);
     }
-    if (store.record === 0) return;
+    if (store.loadLocated() === 0) return;
     store.beforeChange();
     store.setEncoding(encoding);
   }
@@ -180,6 +182,7 @@ export class EffectApplier {
         return;
       case EFFECT.setExpiry:
         this.#locate();
+        store.loadLocated();
         store.changeExpiry(this.#bytes, this.#keyStart, this.#keyEnd, this.#reader.float64());
         return;
       case EFFECT.rename:
@@ -218,7 +221,7 @@ export class EffectApplier {
    * Locates the key that was read. It exists: effects are checked first, and this member wrote the undo rows itself.
    */
   #locate(): void {
-    const record = this.#store.locate(this.#bytes, this.#keyStart, this.#keyEnd);
+    const record = this.#store.locateKey(this.#bytes, this.#keyStart, this.#keyEnd);
     invariant(record !== 0, 'the key of an effect exists');
   }
 }

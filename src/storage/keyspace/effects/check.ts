@@ -17,7 +17,7 @@ import { EFFECT } from './effects.ts';
 const NO_KEY = 'the key does not exist';
 const OUT_OF_RANGE = 'an operand is out of range';
 
-type CheckStore = Pick<Store, 'locate' | 'records' | 'slot'>;
+type CheckStore = Pick<Store, 'locate' | 'locateKey' | 'records' | 'slot'>;
 
 /**
  * The methods return why the effect on the key bytes[keyStart, keyEnd) cannot be applied, or null if it can. The
@@ -34,7 +34,7 @@ export class EffectCheck {
   ofSet(reader: ByteReader, keyStart: number, keyEnd: number): string | null {
     const operandsAt = reader.at;
     const store = this.#store;
-    store.locate(reader.bytes, keyStart, keyEnd);
+    store.locateKey(reader.bytes, keyStart, keyEnd);
     const fits = store.slot === DATABASE_MAP_TABLE ? isDatabaseMap(reader) : setFits(reader);
     reader.at = operandsAt;
     return fits ? null : OUT_OF_RANGE;
@@ -66,7 +66,7 @@ export class EffectCheck {
   ofKeyEffect(op: number, reader: ByteReader, keyStart: number, keyEnd: number): string | null {
     const operandsAt = reader.at;
     const store = this.#store;
-    const record = store.locate(reader.bytes, keyStart, keyEnd);
+    const record = store.locateKey(reader.bytes, keyStart, keyEnd);
     if (record === 0) return NO_KEY;
     const fits = store.slot !== DATABASE_MAP_TABLE && this.#operandsFit(op, reader, record);
     reader.at = operandsAt;
@@ -84,7 +84,8 @@ export class EffectCheck {
     const start = reader.skipShortBlock();
     const store = this.#store;
     return (
-      store.locate(reader.bytes, start, reader.at) !== source && store.slot !== DATABASE_MAP_TABLE
+      store.locateKey(reader.bytes, start, reader.at) !== source &&
+      store.slot !== DATABASE_MAP_TABLE
     );
   }
 }

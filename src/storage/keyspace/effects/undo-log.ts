@@ -39,9 +39,10 @@ export interface DroppedPart {
   /** The number and root of the first dropped table. The other tables follow it. */
   readonly first: number;
   readonly root: number;
-  /** For each table, the number of keys and the number of keys with an expiry. */
+  /** For each table, the number of keys, the number of keys with an expiry, and the cold bytes. */
   readonly counts: Int32Array;
   readonly expiring: Int32Array;
+  readonly coldBytes: Float64Array;
   heap: ExpiryHeap;
   /** Dropped records that were removed from the expiry heap because they became due, with their times. */
   readonly due: { readonly record: number; readonly timeMs: number }[];

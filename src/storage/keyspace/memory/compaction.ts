@@ -76,7 +76,7 @@ export class Compaction {
   #postponedAtBytes = 0;
   readonly #moved = (old: number, next: number): void => this.#recordMoved(old, next);
   readonly #collect = (record: number): void => {
-    if (this.#store.records.typeOf(record) !== TYPE_STRING) this.#records.push(record);
+    if (this.#store.records.isCollection(record)) this.#records.push(record);
   };
 
   constructor(store: CompactionStore) {

@@ -56,7 +56,7 @@ type EvictionStore = Pick<
   | 'forget'
   | 'goToDue'
   | 'index'
-  | 'locateUnchecked'
+  | 'locateKeyUnchecked'
   | 'memory'
   | 'record'
   | 'records'
@@ -124,7 +124,7 @@ export class Eviction {
   /** Evicts up to `maxKeys` keys, until usage is at most `limitBytes`. Returns false if no key is evictable. */
   slice(limitBytes: number, maxKeys: number): boolean {
     const { memory } = this.#store;
-    for (let left = maxKeys; left > 0 && memory.usedBytes > limitBytes; left--) {
+    for (let left = maxKeys; left > 0 && memory.exceeds(limitBytes); left--) {
       if (!this.#evictOne()) return false;
     }
     return true;
@@ -176,7 +176,7 @@ export class Eviction {
     const key = this.#key;
     store.records.keyOf(record, key);
     store.forget();
-    return store.locateUnchecked(key.bytes, key.start, key.end) === record;
+    return store.locateKeyUnchecked(key.bytes, key.start, key.end) === record;
   }
 
   #goToWorst(): number {

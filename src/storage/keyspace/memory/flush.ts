@@ -12,7 +12,13 @@ import type { DroppedPart } from '#storage/keyspace/effects/undo-log.ts';
 import { SlotIndex, TABLE_ROOT_BYTES, TABLE_ROOT_UNITS } from '#storage/keyspace/slot-index.ts';
 import type { Store } from '#storage/keyspace/store.ts';
 
-const NO_KEYS = new Int32Array(TABLE_COUNT);
+type TableCounts = Pick<DroppedPart, 'counts' | 'expiring' | 'coldBytes'>;
+
+const NO_KEYS: TableCounts = {
+  counts: new Int32Array(TABLE_COUNT),
+  expiring: new Int32Array(TABLE_COUNT),
+  coldBytes: new Float64Array(TABLE_COUNT),
+};
 
 /** Deletes all keys. Every key, present or absent, becomes a hazard. */
 export function flushAll(store: Store): void {
@@ -43,8 +49,8 @@ function detachAll(store: Store): void {
 
 /** Describes a whole key index as a dropped part. */
 function partOf({ openBatch: number }: Store, index: SlotIndex, deadBytes: number): DroppedPart {
-  const { roots: root, counts, expiring, heap } = index;
-  return { number, index, first: 0, root, counts, expiring, heap, due: [], deadBytes };
+  const { roots: root, counts, expiring, coldBytes, heap } = index;
+  return { number, index, first: 0, root, counts, expiring, coldBytes, heap, due: [], deadBytes };
 }
 
 /** Deletes all keys of the slot, which becomes a hazard as a whole; returns how many there were. */
@@ -145,6 +151,7 @@ function detachTables(
 ): DroppedPart {
   const counts = index.counts.slice(first, end);
   const expiring = index.expiring.slice(first, end);
+  const coldBytes = index.coldBytes.slice(first, end);
   const root = store.arena.alloc(TABLE_ROOT_BYTES * counts.length);
   for (let i = 0; i < counts.length; i++) {
     const from = index.rootOf(first + i);
@@ -153,11 +160,22 @@ function detachTables(
     store.table.initialize(from);
     if (counts[i] > 0) store.snapshotScan.tableDropped(index, first + i, to);
   }
-  setCounts(store, index, first, NO_KEYS, NO_KEYS, counts.length);
+  setCounts(store, index, first, NO_KEYS, counts.length);
   store.forget();
   const { heap } = index;
   const number = store.openBatch;
-  return { number, index: null, first, root, counts, expiring, heap, due: [], deadBytes };
+  return {
+    number,
+    index: null,
+    first,
+    root,
+    counts,
+    expiring,
+    coldBytes,
+    heap,
+    due: [],
+    deadBytes,
+  };
 }
 
 /**
@@ -199,8 +217,8 @@ function moveTables(
     invariant(to.counts[slot] === 0, 'the destination table of moved keys is empty');
     copyRoot(store, from.rootOf(slot), to.rootOf(slot));
     table.initialize(from.rootOf(slot));
-    to.setCounts(slot, count, from.expiring[slot]);
-    from.setCounts(slot, 0, 0);
+    to.setCounts(slot, count, from.expiring[slot], from.coldBytes[slot]);
+    from.setCounts(slot, 0, 0, 0);
     digest.markSlot(slot);
     if (from.size > 0) moveExpiries(store, from, to, slot);
   }
@@ -263,7 +281,7 @@ export function undrop(store: Store): void {
   }
   arena.free(part.root);
   for (const { record, timeMs } of part.due) index.heap.insert(record, timeMs);
-  setCounts(store, index, first, part.counts, part.expiring, length);
+  setCounts(store, index, first, part, length);
   store.forget();
   store.watches.manyChanged();
   notifyWatches(store, first, first + length, true);
@@ -287,14 +305,13 @@ function setCounts(
   { digest }: Store,
   index: SlotIndex,
   first: number,
-  counts: Int32Array,
-  expiring: Int32Array,
+  { counts, expiring, coldBytes }: TableCounts,
   length: number,
 ): void {
   for (let i = 0; i < length; i++) {
     const table = first + i;
     if (counts[i] === 0 && index.counts[table] === 0) continue;
-    index.setCounts(table, counts[i], expiring[i]);
+    index.setCounts(table, counts[i], expiring[i], coldBytes[i]);
     digest.markSlot(table);
   }
 }
@@ -307,7 +324,7 @@ function notifyWatches(store: Store, first: number, end: number, areRestored: bo
   for (const key of watches.keys()) {
     const table = tableOf(key, 0, key.length);
     if (table < first || table >= end) continue;
-    if (store.locateUnchecked(key, 0, key.length) === 0) continue;
+    if (store.locateKeyUnchecked(key, 0, key.length) === 0) continue;
     if (areRestored) watches.written(key);
     else watches.removed(key);
   }

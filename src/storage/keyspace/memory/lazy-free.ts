@@ -10,7 +10,12 @@ import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
 import type { Arena } from '#storage/data/arena.ts';
 import type { Table } from '#storage/data/table.ts';
 import type { DroppedPart, KeptReceiver } from '#storage/keyspace/effects/undo-log.ts';
-import { type CollectionType, HEADER_BYTES, TYPE_STRING } from '#storage/keyspace/record.ts';
+import {
+  type CollectionType,
+  HEADER_BYTES,
+  STUB_TAG,
+  TYPE_STRING,
+} from '#storage/keyspace/record.ts';
 import { typeOfRecord } from '#storage/keyspace/records.ts';
 import { TABLE_ROOT_UNITS } from '#storage/keyspace/slot-index.ts';
 import type { LargeValues } from '#storage/keyspace/transfer/large-values.ts';
@@ -33,11 +38,22 @@ interface DeadCollection {
   readonly objects: number;
 }
 
+interface LazyFreeStore {
+  readonly arena: Arena;
+  readonly table: Table;
+  readonly values: Values;
+  /** It has separate cursors for measuring, which iterates over collections. */
+  readonly reader: { readonly values: Values };
+  readonly large: LargeValues;
+  readonly tier: { release(stub: number): void } | null;
+}
+
 export class LazyFree implements KeptReceiver {
   /** True while a snapshot scan runs. */
   scanning = false;
   /** The number of queued values, and of those that were queued and are now freed. */
   readonly counts = { pending: 0, freed: 0 };
+  readonly #store: LazyFreeStore;
   readonly #arena: Arena;
   readonly #table: Table;
   readonly #values: Values;
@@ -57,13 +73,13 @@ export class LazyFree implements KeptReceiver {
   #heap: ExpiryHeap | null = null;
   readonly #visit = (record: number): void => this.#freeValueOf(record, 0);
 
-  /** @param measured separate cursors for measuring, which iterates over collections. */
-  constructor(arena: Arena, table: Table, values: Values, measured: Values, large: LargeValues) {
-    this.#measured = measured;
-    this.#large = large;
-    this.#arena = arena;
-    this.#table = table;
-    this.#values = values;
+  constructor(store: LazyFreeStore) {
+    this.#store = store;
+    this.#measured = store.reader.values;
+    this.#large = store.large;
+    this.#arena = store.arena;
+    this.#table = store.table;
+    this.#values = store.values;
   }
 
   get empty(): boolean {
@@ -216,6 +232,10 @@ export class LazyFree implements KeptReceiver {
     if (heapPosition !== 0 && this.#heap !== null) this.#heap.remove(heapPosition - 1);
     const type = typeOfRecord(this.#arena, record, words[at]);
     if (type === TYPE_STRING) return;
+    if ((type as number) === STUB_TAG) {
+      this.#store.tier?.release(record);
+      return;
+    }
     const valueAt = (at << 2) + HEADER_BYTES + words[at + 2];
     this.releaseCollection(type, this.#arena.views[chunk].getInt32(valueAt, true), objects);
   }

@@ -4,17 +4,21 @@
  * Deleted or replaced data counts as free immediately, although it stays allocated until its batch is committed, no
  * snapshot in progress needs it, and background freeing (lazy-free.ts) has reached it. The size of a large collection
  * is estimated.
+ *
+ * With data tiering, `maxmemory` limits {@link MemoryUse.dataBytes}, which counts cold values at their loaded size. All
+ * other amounts here are memory that the process really uses.
  */
 import { CHUNK_BYTES } from '#storage/data/arena-chunks.ts';
 import type { Arena } from '#storage/data/arena.ts';
-import { TYPE_STRING } from '#storage/keyspace/record.ts';
+import type { CollectionType } from '#storage/keyspace/record.ts';
 import type { Records } from '#storage/keyspace/records.ts';
 import type { SlotIndex } from '#storage/keyspace/slot-index.ts';
+import type { Stubs } from '#storage/keyspace/tier/stub.ts';
 import type { RecordReader } from '#storage/keyspace/transfer/record-reader.ts';
 import type { LazyFree } from './lazy-free.ts';
 
 /** A key's share of the index: an eight-byte entry in tables that are 40 to 80% full. */
-const INDEX_BYTES = 13;
+export const INDEX_BYTES = 13;
 /** Elements that one command frees to get below the limit (about half a millisecond), and the step size. */
 const MAX_FREED = 2000;
 const FREED_IN_A_STEP = 50;
@@ -52,6 +56,8 @@ export const MAX_RESIDENT_RATIO = 1.25;
 interface MemoryStore {
   readonly arena: Arena;
   readonly records: Records;
+  readonly stubs: Stubs;
+  readonly tier: { readonly limitBytes: number; readonly isExhausted: boolean } | null;
   readonly reader: RecordReader;
   readonly index: SlotIndex;
   readonly stagedIndex: SlotIndex | null;
@@ -103,10 +109,11 @@ export class MemoryUse {
    */
   evictionTarget(limitBytes: number): number {
     const { chunksLeft, chunkCount } = this.#store.arena;
-    const targetBytes = this.#hasMaxKeys ? Math.min(limitBytes, this.usedBytes - 1) : limitBytes;
+    const targetBytes = this.#hasMaxKeys ? Math.min(limitBytes, this.dataBytes - 1) : limitBytes;
     if (chunksLeft >= SPARE_CHUNKS) return targetBytes;
     const share = 1 - (SPARE_CHUNKS - chunksLeft) / (2 * EVICTING_CHUNKS);
-    return Math.min(targetBytes, (chunkCount - SPARE_CHUNKS) * CHUNK_BYTES * Math.max(0.5, share));
+    const arenaBytes = (chunkCount - SPARE_CHUNKS) * CHUNK_BYTES * Math.max(0.5, share);
+    return Math.min(targetBytes, arenaBytes + this.coldBytes);
   }
 
   get #hasMaxKeys(): boolean {
@@ -136,12 +143,38 @@ export class MemoryUse {
     return Math.max(0, this.heldBytes - this.deadBytes);
   }
 
+  /** The memory that cold values would add if they were loaded. */
+  get coldBytes(): number {
+    const { index, stagedIndex } = this.#store;
+    return index.totalColdBytes + (stagedIndex === null ? 0 : stagedIndex.totalColdBytes);
+  }
+
+  /** Bytes of live keys and values, hot or cold. */
+  get dataBytes(): number {
+    return this.usedBytes + this.coldBytes;
+  }
+
+  /** True if the data exceeds `limitBytes`, or if the part that cannot spill exceeds the resident limit. */
+  exceeds(limitBytes: number): boolean {
+    const { tier } = this.#store;
+    if (tier === null) return this.usedBytes > limitBytes;
+    return this.dataBytes > limitBytes || (tier.isExhausted && this.usedBytes > tier.limitBytes);
+  }
+
   /**
    * True if keys and values use at most `limitBytes`. Called before each command that allocates memory. If too much
    * memory is held, it frees deleted data itself, so that writers cannot outpace the background slices. Regardless of
    * the limit, it returns false if the arena is running out of addresses or the shard has {@link MAX_KEYS} keys.
    */
   isWithin(limitBytes: number): boolean {
+    const { tier } = this.#store;
+    if (tier === null) return this.#holdsAtMost(limitBytes, limitBytes);
+    // Data above the resident limit is about to spill, unless the tier is exhausted.
+    const usedLimitBytes = tier.isExhausted ? tier.limitBytes : Infinity;
+    return this.#holdsAtMost(tier.limitBytes, usedLimitBytes) && this.dataBytes <= limitBytes;
+  }
+
+  #holdsAtMost(limitBytes: number, usedLimitBytes: number): boolean {
     if (limitBytes < MIN_LIMIT_BYTES || this.#hasMaxKeys) return false;
     if (this.#store.arena.chunksLeft < SPARE_CHUNKS) {
       this.#store.lazyFree.freeSlice(MAX_FREED);
@@ -153,26 +186,32 @@ export class MemoryUse {
     for (let freed = 0; freed < MAX_FREED || this.heldBytes > maxHeld; freed += FREED_IN_A_STEP) {
       if (!lazyFree.freeSlice(FREED_IN_A_STEP) || this.heldBytes <= limitBytes) break;
     }
-    return this.usedBytes <= limitBytes && this.heldBytes <= maxHeld;
+    return this.usedBytes <= usedLimitBytes && this.heldBytes <= maxHeld;
   }
 
   /** True if a command may allocate after evicting keys. The evicted data may be held until its batch is committed. */
   canAllocateAfterEviction(limitBytes: number): boolean {
     if (this.#store.arena.chunksLeft < SPARE_CHUNKS - EVICTING_CHUNKS) return false;
-    return this.heldBytes <= maxHeldBytes(limitBytes);
+    return this.heldBytes <= maxHeldBytes(this.#store.tier?.limitBytes ?? limitBytes);
   }
 
   /** Bytes that a record takes, with its value. */
   ofRecord(record: number): number {
-    const { arena, reader } = this.#store;
+    const { arena, reader, records } = this.#store;
     const own = arena.capacity(record);
-    const type = this.#store.records.typeOf(record);
-    if (type === TYPE_STRING) return own;
-    return own + reader.values.memoryBytes(type, this.#store.records.rootOf(record));
+    if (!records.isCollection(record)) return own;
+    const type = records.typeOf(record) as CollectionType;
+    return own + reader.values.memoryBytes(type, records.rootOf(record));
   }
 
-  /** Bytes that a key takes, with its value and its share of the index. */
+  /** Like {@link ofRecord}, but counts a cold value at its loaded size. */
+  ofLoaded(record: number): number {
+    const { stubs } = this.#store;
+    return stubs.isStub(record) ? stubs.loadedBytesOf(record) : this.ofRecord(record);
+  }
+
+  /** Bytes that a key takes, with its hot or cold value and its share of the index. */
   ofKey(record: number): number {
-    return this.ofRecord(record) + INDEX_BYTES;
+    return this.ofLoaded(record) + INDEX_BYTES;
   }
 }

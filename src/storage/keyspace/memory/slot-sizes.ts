@@ -4,7 +4,7 @@
  * sample. The sizes should add up to about the keyspace's `memoryBytes`.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import { TYPE_STRING } from '#storage/keyspace/record.ts';
+import type { CollectionType } from '#storage/keyspace/record.ts';
 import type { Store } from '#storage/keyspace/store.ts';
 
 /** Number of keys that one table scan call visits. */
@@ -24,8 +24,9 @@ export class SlotSizes {
   readonly #add = (record: number): void => {
     const { memory, reader, records } = this.#store;
     this.bytes[this.#slot] += memory.ofKey(record);
-    const type = records.typeOf(record);
-    const isSmall = type === TYPE_STRING || reader.values.isPacked(type, records.rootOf(record));
+    const type = records.typeOf(record) as CollectionType;
+    const isSmall =
+      !records.isCollection(record) || reader.values.isPacked(type, records.rootOf(record));
     this.#cost += isSmall ? 1 : LARGE_COST;
   };
 

@@ -12,7 +12,9 @@ import {
   type TypeName,
 } from '#storage/keyspace/record.ts';
 import type { RecordReader } from '#storage/keyspace/transfer/record-reader.ts';
+import type { KeyedHead } from '#storage/keyspace/transfer/record-visitor.ts';
 import type { LargeValue, ScanVisitor } from '#storage/keyspace/transfer/scan-visitor.ts';
+import type { ElementVisitor } from '#storage/keyspace/types/element-visitor.ts';
 import { describeRecord } from './driver.ts';
 import { describe, hashOf, type ModelValue } from './model.ts';
 import { streamOf } from './stream-model.ts';
@@ -20,7 +22,7 @@ import { streamOf } from './stream-model.ts';
 interface Begun {
   readonly key: string;
   readonly expiresAtMs: number;
-  readonly size: number;
+  size: number;
   /** A hash whose fields may expire. */
   readonly isTimed: boolean;
   readonly parts: Map<string | number, string | number>;
@@ -32,6 +34,7 @@ export class Collector implements ScanVisitor {
   wholes = 0;
   readonly #whole = new Map<string, string>();
   readonly #begun: Begun[] = [];
+  readonly #numbered: Begun[] = [];
   readonly #types: TypeName[] = [];
   readonly #names = new Set<string>();
 
@@ -52,15 +55,43 @@ export class Collector implements ScanVisitor {
     this.wholes++;
   }
 
-  begin(record: RecordReader, { number, type, size }: LargeValue): void {
+  beginWhole(record: KeyedHead): ElementVisitor {
+    const begun = this.#start(record, 0);
+    const add = (name: string | number, content: string | number): void => {
+      begun.parts.set(name, content);
+    };
+    this.wholes++;
+    return {
+      addString: (value) => {
+        begun.size = value.length;
+        if (value.length > 0) add(0, shown(value));
+      },
+      addSize: (size) => {
+        begun.size = size;
+      },
+      addField: (field, value) => add(shown(field), shown(value)),
+      addMember: (member) => add(shown(member), ''),
+      addScored: (score, member) => add(shown(member), score),
+      addElement: (index, element) => add(index, shown(element)),
+      addPart: (part) => add(shown(part), ''),
+    };
+  }
+
+  begin(record: KeyedHead, { number, size }: LargeValue): void {
+    invariant(number === this.#numbered.length, 'large values are numbered in their order');
+    this.#numbered.push(this.#start(record, size));
+  }
+
+  #start(record: KeyedHead, size: number): Begun {
     const { bytes, start, end } = record.key;
     const key = latin1(bytes, start, end);
     this.#checkNew(key);
-    invariant(number === this.#begun.length, 'large values are numbered in their order');
+    const { expiresAtMs, encoding, type } = record;
     this.#types.push(TYPE_NAMES[type]);
-    const { expiresAtMs, encoding } = record;
     const isTimed = type === TYPE_HASH && (encoding & ENCODING_TIMED) !== 0;
-    this.#begun.push({ key, expiresAtMs, size, isTimed, parts: new Map() });
+    const begun = { key, expiresAtMs, size, isTimed, parts: new Map() };
+    this.#begun.push(begun);
+    return begun;
   }
 
   chunk({ number }: LargeValue, index: number, view: DataView, start: number, end: number): void {
@@ -88,7 +119,7 @@ export class Collector implements ScanVisitor {
   }
 
   #add(number: number, name: string | number, content: string | number): void {
-    const { key, parts, size } = this.#begun[number];
+    const { key, parts, size } = this.#numbered[number];
     invariant(!parts.has(name), `${name} of ${key} is emitted only once`);
     invariant(parts.size < size, `${key} emits no more parts than its size`);
     parts.set(name, content);

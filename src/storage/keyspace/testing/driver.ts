@@ -8,14 +8,19 @@ import { type ElementVisitor, Keyspace } from '#storage/keyspace/keyspace.ts';
 import { ENCODING_TIMED, TYPE_NAMES, type TypeName } from '#storage/keyspace/record.ts';
 import type { RecordReader } from '#storage/keyspace/transfer/record-reader.ts';
 import type { Values } from '#storage/keyspace/values.ts';
+import { testTier } from './memory-file.ts';
 import { describe, hashOf, type ModelKey, type ModelValue } from './model.ts';
 import { streamOf } from './stream-model.ts';
 
 export class Driver {
   readonly keyspace: Keyspace;
 
-  constructor(role: 'primary' | 'replica', hashSeed: readonly [number, number] = [1, 2]) {
-    this.keyspace = new Keyspace({ hashSeed, arena: testArena() });
+  constructor(
+    role: 'primary' | 'replica',
+    hashSeed: readonly [number, number] = [1, 2],
+    tier = testTier(),
+  ) {
+    this.keyspace = new Keyspace({ hashSeed, arena: testArena(), tier });
     this.keyspace.role = role;
     this.keyspace.recording = role === 'primary';
     this.keyspace.nowMs = 1_000_000;
@@ -174,6 +179,7 @@ export class Driver {
   }
 
   takeEffects(): Uint8Array {
+    this.keyspace.tier?.relieve();
     const effects = this.keyspace.effects.copy();
     this.keyspace.effects.clear();
     return effects;

@@ -45,6 +45,7 @@ export class RandomChanges {
   /** Attempts one random change. */
   change(): void {
     this.#step++;
+    this.#driver.keyspace.tier?.relieve();
     this.#driver.keyspace.beginCommand();
     const random = this.#random;
     const key = this.#name();

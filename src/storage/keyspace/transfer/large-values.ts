@@ -52,6 +52,11 @@ export class LargeValues implements ScannedValues {
     this.#opened = 0;
   }
 
+  /** Returns the number of the next value that is emitted in parts. */
+  takeNumber(): number {
+    return this.#opened++;
+  }
+
   /** Starts emitting the large value of a record that the scan has reached. */
   open(reader: RecordReader, record: number): void {
     const store = this.#store;
@@ -59,7 +64,7 @@ export class LargeValues implements ScannedValues {
     const { type, values, value } = reader;
     const address = type === TYPE_STRING ? record : store.records.rootOf(record);
     const size = type === TYPE_STRING ? value.length : values.size(type, address);
-    const number = this.#opened++;
+    const number = this.takeNumber();
     const opened = DECLARATIONS[type].open({ store, visitor, number, type, size, address });
     visitor?.begin(reader, opened);
     this.#values.set(address, opened);

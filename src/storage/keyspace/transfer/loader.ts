@@ -7,8 +7,8 @@
  * d464de7 could write such files. The loader then keeps the second value under a name that ends in `:duplicate:<n>` and
  * reports a conflict.
  *
- * Invariant: the keyspace is not used for anything else while it is loaded, so records do not move. The bytes that are
- * passed in must not be in the arena.
+ * Records may move or spill between two ops, so a value that arrives in parts is found again by its name. The bytes
+ * that are passed in must not be in the arena.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
@@ -30,7 +30,8 @@ import type { TypeStore } from '#storage/keyspace/types/type-store.ts';
 import type { ValueBuilder } from '#storage/keyspace/types/value-builder.ts';
 import type { RecordPartVisitor, RecordHead } from './record-visitor.ts';
 
-type LoaderStore = TypeStore & Pick<Store, 'conflicts' | 'digest' | 'forget' | 'hash' | 'slot'>;
+type LoaderStore = TypeStore &
+  Pick<Store, 'conflicts' | 'digest' | 'forget' | 'hash' | 'slot' | 'tier'>;
 
 export class Loader implements RecordPartVisitor {
   readonly #store: LoaderStore;
@@ -39,6 +40,11 @@ export class Loader implements RecordPartVisitor {
   /** The record of the collection that is being filled, and the builder of its type. */
   #record = 0;
   #builder: ValueBuilder | null = null;
+  /** The collection is complete at {@link end}. */
+  #isWhole = false;
+  /** The names of the values that arrive in parts, by the result of {@link keepOpen}. */
+  readonly #openNames = new Map<number, Uint8Array>();
+  #keptOpen = 0;
 
   constructor(store: LoaderStore) {
     this.#store = store;
@@ -48,7 +54,8 @@ export class Loader implements RecordPartVisitor {
     const length = value.end - value.start;
     const record = this.beginString(head, key, length);
     if (record === 0) return false;
-    this.writeString(record, 0, value);
+    this.#write(record, 0, value);
+    this.#store.tier?.relieveLoader();
     return true;
   }
 
@@ -63,7 +70,30 @@ export class Loader implements RecordPartVisitor {
     );
   }
 
-  writeString(record: number, offset: number, part: ByteRange): void {
+  keepOpen(record: number): number {
+    const key = new ByteRange();
+    this.#store.records.keyOf(record, key);
+    this.#openNames.set(++this.#keptOpen, key.bytes.slice(key.start, key.end));
+    this.#isWhole = false;
+    return this.#keptOpen;
+  }
+
+  complete(open: number): void {
+    this.#openNames.delete(open);
+    this.#store.tier?.relieveLoader();
+  }
+
+  #locate(open: number): number {
+    const name = this.#openNames.get(open);
+    invariant(name !== undefined, 'a part belongs to an open value');
+    return this.#store.locate(name, 0, name.length);
+  }
+
+  writeString(open: number, offset: number, part: ByteRange): void {
+    this.#write(this.#locate(open), offset, part);
+  }
+
+  #write(record: number, offset: number, part: ByteRange): void {
     const { arena } = this.#store;
     const chunk = record >>> CHUNK_SHIFT;
     const at = (record & UNIT_MASK) << WORD_SHIFT;
@@ -81,11 +111,17 @@ export class Loader implements RecordPartVisitor {
     invariant(type !== TYPE_STRING, 'only a collection is loaded element by element');
     const root = store.values.create(type);
     const record = store.makeCollectionRecord(bytes, start, end, type, encoding, root);
-    this.resume(this.#insert(record, head));
+    this.#fill(this.#insert(record, head));
+    this.#isWhole = true;
     return record;
   }
 
-  resume(record: number): void {
+  resume(open: number): void {
+    this.#fill(this.#locate(open));
+    this.#isWhole = false;
+  }
+
+  #fill(record: number): void {
     const store = this.#store;
     const { records } = store;
     const type = records.typeOf(record) as CollectionType;
@@ -97,6 +133,7 @@ export class Loader implements RecordPartVisitor {
   end(): void {
     this.#open.close(this.#record);
     this.#builder = null;
+    if (this.#isWhole) this.#store.tier?.relieveLoader();
   }
 
   addField(field: ByteRange, value: ByteRange): boolean {
@@ -147,7 +184,7 @@ export class Loader implements RecordPartVisitor {
   #freeName(key: ByteRange): ByteRange | null {
     const { bytes, start, end } = key;
     const store = this.#store;
-    if (store.locate(bytes, start, end) === 0) return key;
+    if (store.locateKey(bytes, start, end) === 0) return key;
     if (store.conflicts.listener === null) return null;
     const ownStart = clientNameStart(bytes, start, end);
     const own = latin1(bytes, ownStart, end);
@@ -157,7 +194,7 @@ export class Loader implements RecordPartVisitor {
       const name = fromLatin1(`${stem}:duplicate:${number}`);
       // A name with braces but no hash tag maps to the same slot only for some numbers.
       if (tableOf(name, 0, name.length) !== table) continue;
-      if (store.locate(name, 0, name.length) !== 0) continue;
+      if (store.locateKey(name, 0, name.length) !== 0) continue;
       const reason = `the snapshot has the key twice; one value is kept with the suffix :duplicate:${number}`;
       store.conflicts.report(bytes.subarray(start, end), reason);
       const range = new ByteRange();

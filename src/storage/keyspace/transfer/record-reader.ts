@@ -5,6 +5,7 @@
 import { ByteRange } from '#base/byte-range.ts';
 import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
 import type { Arena } from '#storage/data/arena.ts';
+import type { DigestWords } from '#storage/keyspace/digest/content-digest.ts';
 import type { ExpiryHeap } from '#storage/keyspace/memory/expiry-heap.ts';
 import {
   CHUNK_BYTES,
@@ -12,13 +13,16 @@ import {
   ENCODING_SHIFT,
   HEADER_BYTES,
   KEY_TIME_AT,
+  STUB_TAG,
   TIME_SHIFT,
   TIMED_HASH,
   TIMED_HASH_MASK,
+  TYPE_MASK,
   TYPE_STRING,
   type ValueType,
 } from '#storage/keyspace/record.ts';
 import { typeOfRecord } from '#storage/keyspace/records.ts';
+import { Stubs } from '#storage/keyspace/tier/stub.ts';
 import type { Values } from '#storage/keyspace/values.ts';
 
 export class RecordReader {
@@ -33,12 +37,17 @@ export class RecordReader {
   accessedAt24 = 0;
   /** True for a string of more than one chunk (content-digest.ts), and for a collection that is not packed. */
   isLarge = false;
+  /** The record is a stub. Its value is not readable, but has this digest. */
+  isCold = false;
+  readonly coldDigest: DigestWords = new Int32Array(4);
   /** If the record is a collection, it is open in the cursor for its type. */
   readonly values: Values;
   readonly #arena: Arena;
+  readonly #stubs: Stubs;
 
   constructor(arena: Arena, values: Values) {
     this.#arena = arena;
+    this.#stubs = new Stubs(arena);
     this.values = values;
   }
 
@@ -59,7 +68,12 @@ export class RecordReader {
       this.expiresAtMs = views[chunk].getFloat64(keyEnd + KEY_TIME_AT, true);
     }
     this.key.set(bytes[chunk], views[chunk], start, keyEnd);
-    if (this.type === TYPE_STRING) {
+    this.isCold = (head & TYPE_MASK) === STUB_TAG;
+    if (this.isCold) {
+      this.type = this.#stubs.typeOf(record);
+      this.#stubs.readDigest(record, this.coldDigest);
+      this.isLarge = false;
+    } else if (this.type === TYPE_STRING) {
       const length = words[chunk][at + 3];
       this.value.set(bytes[chunk], views[chunk], keyEnd, keyEnd + length);
       this.isLarge = length > CHUNK_BYTES;

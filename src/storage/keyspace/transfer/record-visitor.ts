@@ -19,6 +19,11 @@ export interface RecordHead {
   readonly accessedAt24: number;
 }
 
+/** A record's metadata and key. */
+export interface KeyedHead extends RecordHead {
+  readonly key: ByteRange;
+}
+
 /** Receives records one at a time. A collection is filled element by element between `begin` and `end`. */
 export interface RecordVisitor {
   /** Adds a string. */
@@ -46,6 +51,13 @@ export interface RecordPartVisitor extends RecordVisitor {
   beginString(head: RecordHead, key: ByteRange, length: number): number;
   /** Writes a part of a record's string. Parts may arrive in any order. */
   writeString(record: number, offset: number, part: ByteRange): void;
+  /**
+   * Called for a new record whose value follows in parts. Returns the number that identifies it in `writeString` and
+   * `resume`, even if it moves. Without this method, that number is the record.
+   */
+  keepOpen?(record: number): number;
+  /** Called after the last part. */
+  complete?(record: number): void;
   /** Continues filling the collection of this record. */
   resume(record: number): void;
   /**

@@ -2,7 +2,9 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import type { DigestKeyState } from '#storage/keyspace/digest/content-digest.ts';
 import type { ValueType } from '#storage/keyspace/record.ts';
+import type { ElementVisitor } from '#storage/keyspace/types/element-visitor.ts';
 import type { RecordReader } from './record-reader.ts';
+import type { KeyedHead } from './record-visitor.ts';
 
 /** A large value, which is emitted in parts. */
 export interface LargeValue {
@@ -25,7 +27,9 @@ export interface LargeValue {
 export interface ScanVisitor {
   /** Receives a record with its complete value. */
   whole(record: RecordReader): void;
-  begin(record: RecordReader, value: LargeValue): void;
+  /** Starts a record whose entire value needs at most `valueBytes` bytes. Returns the visitor for that value. */
+  beginWhole(record: KeyedHead, valueBytes: number): ElementVisitor;
+  begin(record: KeyedHead, value: LargeValue): void;
   /** Receives the string chunk view[start, end). */
   chunk(value: LargeValue, index: number, view: DataView, start: number, end: number): void;
   field(value: LargeValue, field: ByteRange, content: ByteRange): void;

@@ -21,8 +21,11 @@ import { tableOf } from '#storage/keyspace/databases.ts';
 import { COMPACT_LEVEL, EFFECT, EffectWriter } from '#storage/keyspace/effects/effects.ts';
 import type { ElementRecorder } from '#storage/keyspace/effects/element-recorder.ts';
 import { EffectReader } from '#storage/keyspace/effects/reader.ts';
+import { SLOT_SPAN } from '#storage/keyspace/slot-index.ts';
 import { BLOOM_LEVEL, JSON_LEVEL, levelOfType, type ValueType } from '#storage/keyspace/record.ts';
 import type { Store } from '#storage/keyspace/store.ts';
+import { LoadWaiter } from '#storage/keyspace/tier/read-ahead.ts';
+import type { Tier } from '#storage/keyspace/tier/tier.ts';
 import { DECLARATIONS } from '#storage/keyspace/types/declarations.ts';
 import type { PartCopy } from './part-copy.ts';
 import type { RecordReader } from './record-reader.ts';
@@ -41,7 +44,7 @@ interface Begun {
   readonly parts: PartCopy;
 }
 
-type SlotCopyStore = Pick<Store, 'index' | 'locateUnchecked' | 'reader' | 'table'>;
+type SlotCopyStore = Pick<Store, 'index' | 'locateUnchecked' | 'reader' | 'table' | 'tier'>;
 
 export class SlotCopy {
   /** Number of keys that were copied. */
@@ -65,6 +68,9 @@ export class SlotCopy {
   /** Number of restarts since a value was last completed. */
   #restarts = 0;
   #isDone = false;
+  /** The cold values before this cursor (../slot-index.ts) have been requested. */
+  #requestedTo = 0;
+  readonly #loads = new LoadWaiter();
   readonly #found: number[] = [];
   readonly #collect = (record: number): void => {
     this.#found.push(record);
@@ -84,6 +90,12 @@ export class SlotCopy {
   get slot(): number {
     const begun = this.#begun;
     return begun === null ? this.#slot : tableOf(begun.key, 0, begun.key.length);
+  }
+
+  /** The copy cannot continue until the tier has loaded values or freed memory. */
+  get isWaiting(): boolean {
+    const { tier } = this.#store;
+    return tier !== null && (this.#loads.pending > 0 || tier.mustWait || tier.refusesLoads);
   }
 
   /** True if writes to the current {@link slot} must pause for a while, or the copy may never finish. */
@@ -116,24 +128,38 @@ export class SlotCopy {
   /**
    * Copies about `maxBytes` of further keys. Returns true when all keys are copied. All effects so far must have been
    * forwarded, and no savepoint may still be able to roll them back.
+   * @param mayBlock if false, cold values are loaded asynchronously; see {@link isWaiting}.
    */
-  step(maxBytes: number): boolean {
+  step(maxBytes: number, mayBlock = true): boolean {
+    const { tier } = this.#store;
+    const waits = tier !== null && !mayBlock;
     const out = this.#out;
     const maxLength = out.length + maxBytes;
     while (!this.#isDone && out.length < maxLength) {
+      if (waits && !this.#isLoaded(tier)) break;
       if (this.#begun !== null || this.#missing.size > 0) this.#copyMissing(maxLength);
       else if (this.#slot > this.#last) this.#isDone = true;
       else if (this.#store.index.counts[this.#slot] === 0) this.#goTo(this.#slot + 1, 0);
-      else this.#copySome(maxLength);
+      else this.#copySome(maxLength, waits ? this.#requestedTo - this.#slot * SLOT_SPAN : Infinity);
+      tier?.relieve();
     }
     return this.#isDone;
   }
 
+  /** Returns true if the next values are in memory. Otherwise it requests them. */
+  #isLoaded(tier: Tier): boolean {
+    const cursor = this.#slot * SLOT_SPAN + this.#hash;
+    if (cursor >= this.#requestedTo && this.#missing.size === 0 && !this.isWaiting) {
+      this.#requestedTo = tier.requestRange(cursor, this.#last, this.#loads);
+    }
+    return !this.isWaiting;
+  }
+
   /**
-   * Copies some keys of the slot, never stopping between keys with the same hash. Large values are only marked as
-   * missing.
+   * Copies some keys of the slot below `endHash`, never stopping between keys with the same hash. Large and cold values
+   * are only marked as missing.
    */
-  #copySome(maxLength: number): void {
+  #copySome(maxLength: number, endHash: number): void {
     const { table, index, reader } = this.#store;
     const found = this.#found;
     found.length = 0;
@@ -141,13 +167,13 @@ export class SlotCopy {
     let last = -1;
     for (const record of found) {
       const hash = table.entryHash(record) >>> 0;
-      if (this.#out.length >= maxLength && hash !== last) {
+      if ((this.#out.length >= maxLength || hash >= endHash) && hash !== last) {
         this.#goTo(this.#slot, hash);
         return;
       }
       reader.read(record, index.heap);
       const { bytes, start, end } = reader.key;
-      if (isLarge(reader)) this.#missing.add(latin1(bytes, start, end));
+      if (reader.isCold || isLarge(reader)) this.#missing.add(latin1(bytes, start, end));
       else this.#copyWhole(reader);
       last = hash;
     }

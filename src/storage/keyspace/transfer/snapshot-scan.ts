@@ -9,6 +9,8 @@
  * scan leaves records with older epochs, and the next complete scan updates them all. Too many abandoned scans would
  * reuse such an old epoch and skip its records. The sixth abandoned scan in a row therefore runs to its end, updating
  * epochs but emitting nothing.
+ *
+ * For a cold key, the scan only marks the item in the tier. The marked items are emitted last (../tier/sweeper.ts).
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { invariant } from '#base/invariant.ts';
@@ -21,10 +23,12 @@ import {
   EPOCH_MASK,
   EPOCH_SHIFT,
   HEADER_BYTES,
+  STUB_TAG,
   TYPE_MASK,
   TYPE_STRING,
 } from '#storage/keyspace/record.ts';
 import type { SlotIndex } from '#storage/keyspace/slot-index.ts';
+import type { Tier } from '#storage/keyspace/tier/tier.ts';
 import type { LargeValues } from './large-values.ts';
 import { BYTES_PER_UNIT } from './open-value.ts';
 import type { RecordReader } from './record-reader.ts';
@@ -51,6 +55,7 @@ interface ScanStore {
   readonly stagedIndex: SlotIndex | null;
   readonly large: LargeValues;
   readonly lazyFree: { scanning: boolean };
+  readonly tier: Pick<Tier, 'marks'> | null;
   /** Slot and hash of the key located last. */
   readonly slot: number;
   readonly hash: number;
@@ -64,6 +69,8 @@ export class SnapshotScan {
   begun = 0;
   /** The number, as counted by {@link begun}, of the last scan that emitted everything and was not abandoned. */
   completed = 0;
+  /** The last step ended early, because it waits for the tier file. */
+  isWaiting = false;
   readonly #store: ScanStore;
   /** Null if the scan was abandoned but continues to its end to update the epochs. */
   #visitor: ScanVisitor | null = null;
@@ -95,6 +102,10 @@ export class SnapshotScan {
     this.#store = store;
   }
 
+  get visitor(): ScanVisitor | null {
+    return this.#visitor;
+  }
+
   /** Makes the next scan independent of earlier ones, so that an unchanged keyspace yields the same file. */
   resetCostEstimate(): void {
     this.#costEach = FIRST_COST;
@@ -121,12 +132,14 @@ export class SnapshotScan {
   /**
    * Emits about `maxRecords` records or elements of large values, where 512 bytes count as one more. Returns true when
    * the scan has ended.
+   * @param mayBlock if false, the tier file is read asynchronously; see {@link isWaiting}.
    */
-  step(maxRecords: number): boolean {
+  step(maxRecords: number, mayBlock = true): boolean {
     const { large } = this.#store;
     let left = maxRecords;
-    while (left > 0 && this.active) {
-      left -= large.any ? large.slice(left) : this.#stepTable(left);
+    this.isWaiting = false;
+    while (left > 0 && this.active && !this.isWaiting) {
+      left -= large.any ? large.slice(left) : this.#stepTable(left, mayBlock);
     }
     return !this.active;
   }
@@ -142,6 +155,7 @@ export class SnapshotScan {
   abandon(): void {
     if (!this.active) return;
     this.#store.large.abandon();
+    this.#store.tier?.marks.clearMarks();
     if (this.#abandoned >= MAX_ABANDONED - 1) {
       this.#visitor = null;
       return;
@@ -166,7 +180,11 @@ export class SnapshotScan {
     if (((head >>> EPOCH_SHIFT) & EPOCH_MASK) === epoch || this.#index === null) return;
     words[at] = (head & ~(EPOCH_MASK << EPOCH_SHIFT)) | (epoch << EPOCH_SHIFT);
     if (this.#visitor === null) return;
-    const { reader, large } = this.#store;
+    const { reader, large, tier } = this.#store;
+    if ((head & TYPE_MASK) === STUB_TAG) {
+      tier?.marks.mark(record);
+      return;
+    }
     reader.read(record, this.#index.heap);
     if (reader.isLarge) {
       large.open(reader, record);
@@ -195,11 +213,16 @@ export class SnapshotScan {
     if (table.find(root, key.bytes, key.start, key.end, hash) === record) this.beforeChange(record);
   }
 
-  #stepTable(budget: number): number {
-    const { table } = this.#store;
+  #stepTable(budget: number, mayBlock: boolean): number {
+    const { table, tier } = this.#store;
     const index = this.#index;
     const inIndex = this.#slot < TABLE_COUNT && index !== null;
     if (!inIndex && this.#dropped.length === 0) {
+      if (tier?.marks.hasMarks === true) {
+        const cost = tier.marks.emitMarked(budget, mayBlock);
+        this.isWaiting = cost === 0;
+        return cost;
+      }
       this.#abandoned = 0;
       if (this.#visitor !== null) this.completed = this.begun;
       this.#end();
@@ -240,7 +263,9 @@ export class SnapshotScan {
   }
 
   #end(): void {
+    this.#store.tier?.marks.clearMarks();
     this.active = false;
+    this.isWaiting = false;
     this.#visitor = null;
     this.#index = null;
     this.#dropped.length = 0;

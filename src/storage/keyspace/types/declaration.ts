@@ -13,7 +13,7 @@ import type { RecordReader } from '#storage/keyspace/transfer/record-reader.ts';
 import type { Collection, Values } from '#storage/keyspace/values.ts';
 import type { EffectHandler, EffectKinds } from './effect-handler.ts';
 import type { ElementSink, ElementVisitor } from './element-visitor.ts';
-import type { TypeStore } from './type-store.ts';
+import type { BuilderStore, TypeStore } from './type-store.ts';
 import type { ValueBuilder } from './value-builder.ts';
 
 /** A source of serialized elements. The components of an element are read in the order in which they were written. */
@@ -79,7 +79,7 @@ export interface CollectionDeclaration<Api = unknown> extends CommonDeclaration<
   readonly createCollection: (arena: Arena, hashSeed: readonly [number, number]) => Collection;
   /** Reads one element as a snapshot stores it, and passes it to the visitor. */
   read(source: ElementSource, index: number, sink: ElementSink): void;
-  createBuilder(store: TypeStore): ValueBuilder;
+  createBuilder(store: BuilderStore): ValueBuilder;
 }
 
 export type ValueDeclaration<Api = unknown> = StringDeclaration<Api> | CollectionDeclaration<Api>;

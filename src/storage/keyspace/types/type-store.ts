@@ -10,6 +10,9 @@ import type { ScannedValues } from '#storage/keyspace/transfer/open-value.ts';
 import type { RecordReader } from '#storage/keyspace/transfer/record-reader.ts';
 import type { Values } from '#storage/keyspace/values.ts';
 
+/** The part that builds a collection from its elements. */
+export type BuilderStore = Pick<TypeStore, 'limits' | 'records' | 'scheduleFields' | 'values'>;
+
 export interface TypeStore {
   readonly arena: Arena;
   readonly records: Records;
@@ -37,6 +40,7 @@ export interface TypeStore {
 
   // Finding a key.
   locate(key: Uint8Array, start: number, end: number): number;
+  locateKey(key: Uint8Array, start: number, end: number): number;
   locateRoot(key: Uint8Array, start: number, end: number): number;
   expiryOf(record: number): number;
 

@@ -5,7 +5,7 @@
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { invariant } from '#base/invariant.ts';
-import type { TypeStore } from './type-store.ts';
+import type { BuilderStore } from './type-store.ts';
 
 const WRONG_FORM = 'a value is built from the element form of its type';
 
@@ -16,9 +16,9 @@ export abstract class ValueBuilder {
   encoding = 0;
   /** Number of elements added since {@link open}. */
   added = 0;
-  protected readonly store: TypeStore;
+  protected readonly store: BuilderStore;
 
-  constructor(store: TypeStore) {
+  constructor(store: BuilderStore) {
     this.store = store;
   }
 

@@ -50,7 +50,7 @@ export class Strings {
     const store = this.#store;
     const { arena } = store;
     const length = valueEnd - valueStart;
-    const old = store.locate(key, keyStart, keyEnd);
+    const old = store.locateKey(key, keyStart, keyEnd);
     if (old !== 0) store.beforeChange();
     if (old !== 0 && this.#canOverwriteInPlace(old, keyEnd - keyStart, length)) {
       if (store.keeping) this.#keepValue(key, keyStart, keyEnd);
