@@ -7,7 +7,7 @@ import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import type { MemberLimits } from '#node/shard/options.ts';
 import type { WorkloadOptions } from './clients/workload.ts';
 import type { Kind } from './parts/member.ts';
-import type { ShardOptions } from './parts/shard.ts';
+import type { ShardOptions } from './parts/shard-options.ts';
 
 export interface Profile {
   readonly shard: ShardOptions;
@@ -86,6 +86,7 @@ export function drawProfile(seed: number, random: Prng): Profile {
     retainsLog: seed % 5 === 4,
     ioThreads: seed % 7 === 3 || seed % 7 === 5,
     loadsEntries: seed % 3 === 0,
+    isTiered: seed % 11 === 10,
   };
   return {
     shard,

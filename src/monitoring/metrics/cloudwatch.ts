@@ -57,7 +57,7 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
   {
     names: ['DatabaseCapacityUsagePercentage'],
     expression: 'holdfast_database_memory_usage_percentage',
-    note: 'All data is in memory, so both are the same.',
+    note: 'Both count cold values too. For the memory alone, use `holdfast_tier_resident_bytes`.',
   },
   { names: ['MemoryFragmentationRatio'], expression: 'holdfast_memory_fragmentation_ratio' },
   counted('ActiveDefragHits', 'holdfast_compaction_moves_total'),
@@ -115,10 +115,10 @@ export const CLOUDWATCH: readonly CloudWatchRow[] = [
   counted('AuthenticationFailures', 'holdfast_denied_total{reason="auth"}'),
   counted('CommandAuthorizationFailures', 'holdfast_denied_total{reason="command"}'),
   counted('KeyAuthorizationFailures', 'holdfast_denied_total{reason="key"}'),
-  none(
-    ['BytesReadFromDisk', 'BytesWrittenToDisk', 'NumItemsReadFromDisk', 'NumItemsWrittenToDisk'],
-    'These measure data tiering. Holdfast keeps all values in memory.',
-  ),
+  counted('BytesReadFromDisk', 'holdfast_tier_read_bytes_total'),
+  counted('BytesWrittenToDisk', 'holdfast_tier_written_bytes_total'),
+  counted('NumItemsReadFromDisk', 'holdfast_tier_loads_total'),
+  counted('NumItemsWrittenToDisk', 'holdfast_tier_spills_total'),
   {
     names: ['EvalBasedCmds'],
     expression:

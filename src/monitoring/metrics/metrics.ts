@@ -138,7 +138,10 @@ export const METRICS = {
     type: 'gauge',
     help: 'memory_used_bytes as a percentage of maxmemory_bytes; 0 without a limit.',
   },
-  memoryUsedBytes: { type: 'gauge', help: 'Memory used by keys, values and their index.' },
+  memoryUsedBytes: {
+    type: 'gauge',
+    help: 'Memory used by keys, values and their index. With data tiering, it includes tier_cold_bytes.',
+  },
   maxmemoryBytes: { type: 'gauge', help: 'Limit of memory_used_bytes; 0 means no limit.' },
   memoryFragmentationRatio: {
     type: 'gauge',
@@ -156,6 +159,37 @@ export const METRICS = {
   evictionEnabled: {
     type: 'gauge',
     help: '1 if maxmemory-policy evicts keys when the memory is full, 0 if writes are rejected instead.',
+  },
+  tierResidentLimitBytes: {
+    type: 'gauge',
+    help: 'Limit of tier_resident_bytes, after buffers; 0 without data tiering.',
+  },
+  tierResidentBytes: {
+    type: 'gauge',
+    help: 'The part of memory_used_bytes that is in memory. Values spill above 90% of its limit.',
+  },
+  tierIneligibleBytes: {
+    type: 'gauge',
+    help: 'The part of tier_resident_bytes that cannot spill: keys, indexes and ineligible values. Measured while values spill.',
+  },
+  tierColdBytes: { type: 'gauge', help: 'Memory that the values in the tier file would take.' },
+  tierColdKeys: { type: 'gauge', help: 'Keys whose value is in the tier file.' },
+  tierFileBytes: { type: 'gauge', help: 'Size of the tier file.' },
+  tierFull: { type: 'gauge', help: '1 if the tier file or its volume cannot take more values.' },
+  tierSpillsTotal: { type: 'counter', help: 'Number of values moved to the tier file.' },
+  tierLoadsTotal: { type: 'counter', help: 'Number of values moved back into memory.' },
+  tierBlockingLoadsTotal: {
+    type: 'counter',
+    help: 'Number of loads that held the command thread, such as those of undeclared script keys and of searches.',
+  },
+  tierReadBytesTotal: {
+    type: 'counter',
+    help: 'Bytes read from the tier file for loads, compaction and snapshots.',
+  },
+  tierWrittenBytesTotal: { type: 'counter', help: 'Bytes written to the tier file.' },
+  tierApplyLagSeconds: {
+    type: 'gauge',
+    help: 'Time that committed entries wait until this tiered replica applies them.',
   },
   keys: { type: 'gauge', help: 'Keys in the keyspace.' },
   keysWithExpiry: { type: 'gauge', help: 'Keys that have an expiry.' },

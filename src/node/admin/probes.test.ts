@@ -7,6 +7,7 @@ import { METRICS } from '#monitoring/metrics/metrics.ts';
 import type { MetricKey, MetricsSample } from '#monitoring/metrics/metrics.ts';
 import { Metrics, metricName, renderMetrics } from './metrics/registry.ts';
 import { ProbeServer } from './probes.ts';
+import { tierMetrics } from './metrics/tier.ts';
 import type { ProbeOptions, ProbeSource } from './probes.ts';
 
 const cleanups: (() => unknown)[] = [];
@@ -22,6 +23,7 @@ const SAMPLE: MetricsSample = {
   role: { primary: 1, replica: 0 },
   commandsTotal: { get: 5, set: 7 },
   commandErrorsTotal: {},
+  ...tierMetrics(null),
   following: 0,
   followingStopped: 0,
   followingLagSeconds: 0,

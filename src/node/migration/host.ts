@@ -11,7 +11,9 @@ export interface Copy {
   /** The format level that the target needs for the effects so far; 0 if every target can read them. */
   readonly formatLevel: number;
   forward(bytes: Uint8Array, start: number, end: number): void;
-  step(maxBytes: number): boolean;
+  /** The copy waits for the data tier, which wakes the member afterward. */
+  readonly isWaiting?: boolean;
+  step(maxBytes: number, mayBlock: false): boolean;
 }
 
 /** Digests slots in steps (`#storage/keyspace/digest/digest-pass.ts`). */

@@ -230,9 +230,10 @@ export class SlotExport {
   #copyOn(nowMs: number): void {
     const copy = this.#copy;
     if (copy === null || this.#isCopied || this.#waitingBytes > WINDOW_BYTES) return;
+    if (copy.isWaiting === true) return;
     // Skip the throttle while writes are held.
     if (!this.holds && !this.#throttle.allows(nowMs, this.#host.commandCount)) return;
-    this.#isCopied = copy.step(LOAD_BYTES);
+    this.#isCopied = copy.step(LOAD_BYTES, false);
     this.#cut();
     this.#throttle.copied(this.#pieces.at(-1)?.piece ?? 0, nowMs);
     if (copy.needsWritePause && !this.holds) this.#hold(nowMs);

@@ -6,6 +6,7 @@
  */
 import { createHash, randomBytes, randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import type { Clock } from '#base/clock.ts';
 import { InvariantError } from '#base/invariant.ts';
@@ -54,6 +55,7 @@ import { PeerNetwork } from './peers.ts';
 import { createProbeServer } from './probe-server.ts';
 import { SentinelPort, sentinelPortOf } from './sentinel-port.ts';
 import { type OpenedStorage, Storage } from './storage.ts';
+import { createTier } from './tier.ts';
 import { vectorPlatform } from './vector-platform.ts';
 
 /** The delay that lets a response be sent before the process exits. */
@@ -195,7 +197,8 @@ export class Node implements AdminNode {
   }
 
   get disk(): AdminNode['disk'] {
-    return this.#storage.space;
+    const { space } = this.#storage;
+    return this.member?.keyspace.tier?.refusesLoads === true ? { ...space, healthy: false } : space;
   }
 
   get clientHost(): string {
@@ -358,6 +361,7 @@ export class Node implements AdminNode {
         clock,
         disk: log,
         snapshots,
+        tier: createTier(options, this.#logger, this.#fatal),
         peers: this.#peers.links,
         events: logMemberEvents(this.#logger),
         lua: luaParts(this.#logger),
@@ -565,8 +569,4 @@ export class Node implements AdminNode {
 /** Blocks this thread, as a slow command would. */
 function stall(durationMs: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, durationMs);
-}
-
-function delay(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

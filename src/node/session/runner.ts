@@ -22,6 +22,8 @@ import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
+import { LoadRefusedError, type Tier } from '#storage/keyspace/tier/tier.ts';
+import { ColdKeys } from './admission/cold-keys.ts';
 import { Waker, type WakerHost } from './blocking/waker.ts';
 import { admitKeys, errorCode } from './checks.ts';
 import { ExecutionUnit, type UnitHost } from './execution-unit.ts';
@@ -37,7 +39,7 @@ export interface RunnerHost
     WakerHost,
     ScriptHost,
     Pick<ShardState, 'replies'>,
-    Pick<Scheduler<Session>, 'servesWaiting'>,
+    Pick<Scheduler<Session>, 'resumeLater' | 'servesWaiting'>,
     Pick<UnitBoundaries, 'scriptPaused'> {
   readonly monitors: Monitors;
   /** All connections by their ids. */
@@ -66,7 +68,11 @@ interface PausedCommand {
 }
 
 /** The reply for an exception that refuses a command. Throws any other exception again. */
-function errorLineOf(error: unknown, { fullName }: CommandEntry): string {
+function errorLineOf(error: unknown, { fullName }: CommandEntry, host: RunnerHost): string {
+  if (error instanceof LoadRefusedError) {
+    const isFull = host.keyspace.tier?.refusesLoads === true;
+    return isFull ? ERRORS.tierFull : MEMORY_ERRORS.coldValues(host.limits.overshootBytes);
+  }
   if (error instanceof KeyNotAdmittedError) return ERRORS.keyNotAdmitted(fullName);
   if (error instanceof PatternTooCostlyError) return ERRORS.patternTooCostly;
   throw error;
@@ -80,6 +86,8 @@ export class Runner implements CommandContext {
   /** Manages blocked commands. */
   readonly waker: Waker;
   readonly scripts: ScriptRunner;
+  /** Null without data tiering. */
+  readonly coldKeys: ColdKeys<Session> | null;
   readonly #host: RunnerHost;
   readonly #unit: ExecutionUnit;
   readonly #slowCommands: SlowCommands;
@@ -102,6 +110,8 @@ export class Runner implements CommandContext {
     this.#unit = new ExecutionUnit(host);
     this.waker = new Waker(host, this, this.#unit);
     this.scripts = new ScriptRunner(host, this);
+    const { tier } = host.keyspace;
+    this.coldKeys = tier === null ? null : new ColdKeys(tier, host);
   }
 
   get session(): Session {
@@ -230,7 +240,7 @@ export class Runner implements CommandContext {
     this.args = args;
     this.reply = reply;
     if (entry.readsWhole) this.#unit.readsWhole = true;
-    this.#call(session, entry);
+    if (this.#mayLoad(session, entry)) this.#call(session, entry);
     this.#entry = outer;
     this.args = outerArgs;
     this.reply = outerReply;
@@ -243,7 +253,7 @@ export class Runner implements CommandContext {
     this.args = args;
     this.reply = reply;
     this.keyspace.beginLookUps(false, true);
-    this.#runOnKeys(session, entry, entry.run);
+    if (this.#mayLoad(session, entry)) this.#runOnKeys(session, entry, entry.run);
     this.args = NO_ARGUMENTS;
   }
 
@@ -329,7 +339,17 @@ export class Runner implements CommandContext {
       return;
     }
     if (entry.readsWhole) this.#unit.readsWhole = true;
-    this.#call(session, entry);
+    if (this.#mayLoad(session, entry)) this.#call(session, entry);
+  }
+
+  /** Checks the cold values of a command that admission has not seen. Replies with an error if they do not fit. */
+  #mayLoad(session: Session, entry: CommandEntry): boolean {
+    const refusal = this.coldKeys?.refusalOf(session, entry, this.args) ?? null;
+    if (refusal === null) return true;
+    session.exceededLimits = true;
+    this.reply.error(refusal);
+    this.#host.statistics.rejected[entry.id]++;
+    return false;
   }
 
   /** Calls the command's function and counts it. */
@@ -410,6 +430,8 @@ export class Runner implements CommandContext {
     }
     if (!entry.mayTouchAnyKey) admitKeys(entry, given, this.args, keyspace.admitted);
     keyspace.setEffectLevel(this.#host.formatLevel);
+    const { tier } = keyspace;
+    if (tier !== null) tier.beginCommand(this.#host.limits.overshootBytes);
     try {
       // Each element takes at least one byte, so a smaller keyspace needs no lookup.
       const mayBeFull = entry.addsElements && keyspace.arenaBytes >= MAX_ELEMENTS;
@@ -417,7 +439,7 @@ export class Runner implements CommandContext {
         reply.error(MEMORY_ERRORS.elements(MAX_ELEMENTS));
       else run(this);
     } catch (error) {
-      const line = errorLineOf(error, entry);
+      const line = errorLineOf(error, entry, this.#host);
       reply.truncate(from);
       reply.error(line);
     } finally {
@@ -427,6 +449,16 @@ export class Runner implements CommandContext {
       this.args = given;
       this.#given = null;
     }
+    if (tier !== null) this.#relieve(tier, entry);
+  }
+
+  /** Lets values spill after a command, and counts its waits for the disk as a slow command. */
+  #relieve(tier: Tier, { isWrite }: CommandEntry): void {
+    const blockedMs = tier.endCommand(isWrite);
+    if (blockedMs === 0 || this.scripts.running) return;
+    this.#unit.timeIsOld = true;
+    this.session.slowCommandMs += blockedMs;
+    this.#slowMsSinceTick += blockedMs;
   }
 
   keyInDatabase(at: number, database: number): Uint8Array {

@@ -23,6 +23,7 @@ import type { RequestDecoder } from '#protocol/resp/decoder.ts';
 import { MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
 import { type AdmissionHost, admit, admitKnown } from './admission/client.ts';
+import type { ColdWait } from './admission/cold-keys.ts';
 import { describeSession } from './connection/client-info.ts';
 import { connectionBytes, type MemoryShare, type MemoryUser } from './connection/client-memory.ts';
 import { ClientState, type ClientStateHost } from './connection/client-state.ts';
@@ -77,6 +78,8 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   pendingAt = -1;
   /** This session's share of the host's total of pending reply bytes. */
   countedBytes = 0;
+  /** See `ColdKeys`. */
+  coldWait: ColdWait | null = null;
   readonly input: Input;
   readonly memory: MemoryShare;
   readonly #decoder: RequestDecoder;
@@ -298,12 +301,15 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
 
   // Methods that admission and the runner call.
 
-  /** Holds the command until the host resumes the session. Later commands wait behind it. */
-  park(entry: CommandEntry, args: Arguments): void {
+  /**
+   * Holds the command until the host resumes the session. Later commands wait behind it. Returns the kept arguments.
+   */
+  park(entry: CommandEntry, args: Arguments): Arguments {
     this.#parkedEntry = entry;
     // The arguments of a command that was parked before are already a copy.
     this.#parkedArgs = args === this.#decoder.args ? args.copy() : args;
     this.input.stop();
+    return this.#parkedArgs;
   }
 
   /** Parks the command until CLIENT PAUSE ends. If the client disconnects first, the command never runs. */

@@ -152,8 +152,8 @@ export class Transaction {
       const twin = storedNameIn(physicalDb === one ? other : one, own);
       this.#swapped ||=
         keyspace.modifiedSince(token) ||
-        keyspace.peek(key, 0, key.length) !== 'none' ||
-        keyspace.peek(twin, 0, twin.length) !== 'none';
+        keyspace.findKey(key, 0, key.length, false) !== 'none' ||
+        keyspace.findKey(twin, 0, twin.length, false) !== 'none';
       if (this.#swapped) return;
       keyspace.unwatch(token);
       this.#watched.delete(token.key);

@@ -61,6 +61,7 @@ export function memberOptionsOf(
         (clusterMode ? CLUSTER_PARK_TIMEOUTS : STANDALONE_PARK_TIMEOUTS),
       replicaMaxStalenessMs: options.replicaMaxStalenessMs,
       maxmemoryBytes: options.maxmemory,
+      maxResidentBytes: options.maxResidentBytes,
       memoryLimitBytes: options.memoryLimit,
       snapshotLogBytes: options.snapshotLogBytes,
       snapshotLogPercent: options.snapshotLogPercent,
@@ -83,7 +84,10 @@ export function memberOptionsOf(
 /** The member's budget, with the parameters that can override it. */
 export function memberBudget(limits: MemberLimits, settings: ServerSettings): MemoryBudget {
   return budgetOf(
-    { memoryLimit: limits.memoryLimitBytes ?? 0, maxmemory: limits.maxmemoryBytes },
+    {
+      memoryLimit: limits.memoryLimitBytes ?? 0,
+      maxmemory: limits.maxResidentBytes || limits.maxmemoryBytes,
+    },
     settings.maxStringBytes,
     settings.number('client-query-buffer-limit'),
   );
@@ -124,7 +128,7 @@ export function raftOptionsOf(
 /** Returns the settings that a member uses until it has applied those of the log. */
 export function settingsOf(options: MemberOptions, encodings: EncodingLimits): ServerSettings {
   const { limits } = options;
-  const settings = new ServerSettings(encodings);
+  const settings = new ServerSettings(encodings, limits.maxResidentBytes);
   settings.set('maxmemory', String(limits.maxmemoryBytes));
   settings.set('cluster-enabled', options.clusterMode ? 'yes' : 'no');
   settings.set('databases', String(options.clusterMode ? 1 : DATABASE_COUNT));

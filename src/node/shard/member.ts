@@ -15,7 +15,7 @@
  *   other consequences of a role change.
  */
 import type { UserTable } from '#protocol/acl/users.ts';
-import { Keyspace } from '#storage/keyspace/keyspace.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { MembershipChange, MembershipRefusal } from '#node/raft/membership.ts';
 import { Raft, type Recovered } from '#node/raft/raft.ts';
 import { VectorStore } from '#engine/vectors/store.ts';
@@ -33,6 +33,7 @@ import type { MemberState } from './member-state.ts';
 import type { MemberOptions, MemberPorts, ServingState } from './options.ts';
 import {
   PEER_FRAME_COMPARE,
+  PEER_FRAME_LAGGING,
   PEER_FRAME_MESSAGE,
   PEER_FRAME_MIGRATION,
   PEER_FRAME_OUTDATED,
@@ -60,6 +61,7 @@ import { SlotMigration } from './slots/migration.ts';
 import type { Ownership } from './slots/ownership.ts';
 import { Checkpoints } from './snapshots/checkpoints.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
+import { keyspaceOf, Tiering } from './tiering.ts';
 import type { WriteGate } from './write-gate.ts';
 
 /** The reason why a membership change was refused, or `Unknown` if its outcome is unknown. */
@@ -70,6 +72,8 @@ export class Member implements MemberState {
   readonly batches: Batches;
   readonly applier: EntryApplier;
   readonly keyspace: Keyspace;
+  /** Null without data tiering. */
+  readonly tiering: Tiering | null;
   readonly vectors: VectorStore;
   readonly snapshots: Snapshots;
   /** For the server's listeners and the admin API. The member itself uses only `#clients`. */
@@ -133,10 +137,8 @@ export class Member implements MemberState {
     );
     this.#frames = new RaftFrames(identity.memberId, ports.peers, formatNegotiation);
     this.#heartbeat = new HeartbeatWatch(this.raft, ports.heartbeat ?? null, ports.clock);
-    const { maxmemoryBytes } = options.limits;
-    this.keyspace = new Keyspace({ hashSeed: options.hashSeed, maxmemoryBytes });
-    this.keyspace.role = 'replica';
-    this.keyspace.recording = false;
+    this.keyspace = keyspaceOf(options, ports);
+    this.tiering = Tiering.of(this, options, ports);
     this.vectors = new VectorStore(ports.vectors);
     this.convergence = new Convergence(this, ports.peers, ports.events);
     this.keyspace.conflicts.listener = (conflict) => this.convergence.conflict(conflict);
@@ -195,13 +197,16 @@ export class Member implements MemberState {
     // Disk completions that arrived while this thread was busy are processed after this tick, so only a write that was
     // already late at the previous tick counts.
     const unsyncedMs = this.#ports.disk.oldestUnsyncedMs(this.#tickedMs);
-    const stalled = unsyncedMs > this.#options.limits.diskStallMs;
-    this.#batchCloser.diskIsStalled = stalled;
+    const { diskStallMs } = this.#options.limits;
+    const { tiering } = this;
+    this.#batchCloser.diskIsStalled = unsyncedMs > diskStallMs;
+    const stalled =
+      Math.max(unsyncedMs, tiering?.oldestRequestMs(this.#tickedMs) ?? 0) > diskStallMs;
+    tiering?.tick(now, stalled);
     this.#tickedMs = now;
     this.raft.setMayCampaign(!stalled && !this.generations.isOver);
-    this.raft.setStandDelay(
-      electionDelayOf(this.#options, this.rebuilding || this.convergence.differs),
-    );
+    const isBehind = this.rebuilding || this.convergence.differs || tiering?.isLagging === true;
+    this.raft.setStandDelay(electionDelayOf(this.#options, isBehind));
     this.raft.tick(now);
     if (!this.#ports.peers.isUp(this.raft.leaderId)) this.raft.leaderIsDisconnected();
     this.role.switchOverIfUnfit(now, stalled);
@@ -219,7 +224,7 @@ export class Member implements MemberState {
     this.#idleEntries.tick(now);
     this.lags.tick(now, this.raft, this.#throttled);
     this.gate.lossBound?.check(now, this.applier.committedIndex, this.gate.isLocked);
-    this.hasCleanupWork = cleanUp(this.keyspace);
+    this.hasCleanupWork = cleanUp(this.keyspace) || tiering?.isBusy === true;
     this.turn();
   }
 
@@ -240,6 +245,7 @@ export class Member implements MemberState {
     if (frameType === PEER_FRAME_SNAPSHOT) this.snapshots.receive(fromMemberId, bytes, now);
     if (frameType === PEER_FRAME_COMPARE) this.checkpoint();
     if (frameType === PEER_FRAME_SEARCH) this.#clients.receiveSearch(fromMemberId, bytes);
+    if (frameType === PEER_FRAME_LAGGING) this.tiering?.replicaLags(fromMemberId, now);
     if (frameType === PEER_FRAME_READERS) {
       this.raft.readersAt(fromMemberId, now + READERS_MS);
       this.#ports.wakeAtOnce();
@@ -293,6 +299,7 @@ export class Member implements MemberState {
     this.#clients.turnEnded();
     if (this.role.advanceSwitchover()) this.#drainRaft();
     if (this.snapshots.turn()) this.#ports.wake();
+    if (this.tiering !== null && this.tiering.turn()) this.#ports.wake();
   }
 
   /**

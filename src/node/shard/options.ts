@@ -9,6 +9,7 @@ import type { EngineIdentity } from '#engine/commands/server/version.ts';
 import type { RaftOptions } from '#node/raft/options.ts';
 import type { LuaParts, SessionLimits } from '#node/session/host.ts';
 import type { VectorPlatform } from '#engine/vectors/platform.ts';
+import type { TierOptions } from '#storage/keyspace/tier/tier.ts';
 import type { MemberIdentity } from './identity.ts';
 import type { MemberEvents } from './info/events.ts';
 import type { Disk, Forwarder, Peers, HeartbeatPort, SnapshotFiles } from './ports.ts';
@@ -55,6 +56,8 @@ export interface MemberLimits {
   readonly replicaMaxStalenessMs: number;
   /** `maxmemory` in bytes; 0 for none. */
   readonly maxmemoryBytes: number;
+  /** `max-resident-bytes`; 0 or absent without data tiering. */
+  readonly maxResidentBytes?: number;
   /** The memory of the whole process in bytes; 0 or absent for no limit. */
   readonly memoryLimitBytes?: number;
   /** The minimum bytes of log between two snapshots. */
@@ -136,6 +139,8 @@ export interface MemberPorts {
   readonly events: MemberEvents;
   readonly lua: LuaParts;
   readonly vectors: VectorPlatform;
+  /** If absent, all values stay in memory. */
+  readonly tier?: Omit<TierOptions, 'onProgress'> | undefined;
   /** If absent, every login token is refused. */
   readonly tokens?: TokenPort;
   readonly audit?: AuditPort;

@@ -168,6 +168,8 @@ export const PEER_FRAME_COMPARE = 9;
  * A call between members for a search command (`#engine/search/distributed/transport.ts`). Older versions ignore it.
  */
 export const PEER_FRAME_SEARCH = 10;
+/** From a replica to its primary, without payload: it applies entries too slowly (tiering.ts). */
+export const PEER_FRAME_LAGGING = 11;
 
 /** Links to other members; best effort, as Raft assumes: frames may be lost, never changed. */
 export interface Peers {

@@ -62,8 +62,8 @@ export class MemberSearchHost implements SearchHost {
     this.#map = options.map;
   }
 
-  get maxmemoryBytes(): number {
-    return this.#serving.maxmemoryBytes;
+  get residentLimitBytes(): number {
+    return this.#serving.settings.residentLimitBytes;
   }
 
   get resultBytes(): number {

@@ -31,6 +31,7 @@ export interface GateMember {
   readonly serves: boolean;
   readonly keyspace: Keyspace;
   readonly batches: Batches;
+  readonly tiering: { readonly delaysWrites: boolean } | null;
   readonly raft: { majorityFreeBytes(): number };
   readonly slotMigration: { readonly migrations: Migrations };
 }
@@ -57,7 +58,7 @@ type Blocker =
   | 'diskFull'
   /** Uncommitted writes or pending replies are at their limit (W9). */
   | 'overloaded'
-  /** Search indexes or compaction are behind the writes. */
+  /** Search indexes, compaction or the tier are behind the writes. */
   | 'backlog'
   /** A slot migration needs all keys to stay. */
   | 'keysKept'
@@ -122,6 +123,12 @@ export class WriteGate implements WriteRules {
     return this.pause.isOn(this.#host.turnMs) || this.#host.following.mode.isFollowing;
   }
 
+  /** Commands that change keys must wait for compaction or for the tier. */
+  get delaysChanges(): boolean {
+    const { keyspace, tiering } = this.#member;
+    return keyspace.needsCompaction || (tiering !== null && tiering.delaysWrites);
+  }
+
   allows(writer: Writer, nowMs = this.#host.turnMs): boolean {
     if (!this.#member.serves) return false;
     for (const blocker of WAITS_FOR[writer]) if (this.#has(blocker, nowMs)) return false;
@@ -151,6 +158,7 @@ export class WriteGate implements WriteRules {
   findShortage(): Shortage | null {
     if (this.diskFull) return 'disk';
     const { keyspace } = this.#member;
+    if (keyspace.tier !== null && keyspace.tier.refusesLoads) return 'tier';
     const takenBytes = this.#host.clientMemory.borrowedBytes + keyspace.strandedBytes;
     const limitBytes = (this.#host.maxmemoryBytes || Infinity) - takenBytes;
     if (keyspace.isWithin(limitBytes)) return null;
@@ -187,7 +195,7 @@ export class WriteGate implements WriteRules {
       case 'overloaded':
         return host.overloaded;
       case 'backlog':
-        return host.search.isBacklogged || this.#member.keyspace.needsCompaction;
+        return host.search.isBacklogged || this.delaysChanges;
       case 'keysKept':
         return this.#migrations.keepsKeys;
       case 'slotsHeld':

@@ -82,6 +82,10 @@ export function checkTogether(options: Options): string[] {
     '--peer-max-frame-bytes must be above --max-batch-bytes and --max-append-bytes together',
   );
   rule(
+    options.maxResidentBytes === 0 || options.maxmemory > 0,
+    '--max-resident-bytes needs --maxmemory',
+  );
+  rule(
     options.maxInFlightBytes >= options.maxBatchBytes,
     '--max-in-flight-bytes must be at least --max-batch-bytes',
   );

@@ -4,7 +4,7 @@
  *
  * The memory limit has three parts: the process itself, keys and values (`maxmemory`), and the rest, called spare
  * memory here. By default, each derived limit is a share of the spare memory, capped at a fixed value such as Redis'
- * own default.
+ * own default. With data tiering, `max-resident-bytes` takes the place of `maxmemory` in all of this.
  *
  * The shares add up to more than the spare memory, because they are not all used at once: one command runs at a time,
  * and the member stops reading from clients while their buffers or the unreplicated log are full.
@@ -31,6 +31,9 @@ export const REDIS_VALUE_BYTES = 512 * MIB;
 export const REDIS_REQUEST_BYTES = GIB;
 /** Space in a request for the command name, the key and the options that accompany the largest value. */
 const REQUEST_MARGIN_BYTES = MIB;
+
+/** The tier file holds at most this multiple of `maxmemory`. The excess is garbage that waits for compaction. */
+export const TIER_FILE_RATIO = 1.5;
 
 export interface MemoryBudget {
   /** One argument or string. */
@@ -63,11 +66,15 @@ function memoryLimitFor(maxmemoryBytes: number): number {
   return Math.ceil(Math.max(withoutBuffers + BUFFER_BYTES, withoutBuffers / (1 - BUFFER_FRACTION)));
 }
 
-type Size = Pick<Options, 'memoryLimit' | 'maxmemory'>;
+type Size = Pick<Options, 'memoryLimit' | 'maxmemory'> & Partial<Pick<Options, 'maxResidentBytes'>>;
 
-function spareBytesOf({ memoryLimit, maxmemory }: Size): number {
-  if (memoryLimit === 0) return Number.POSITIVE_INFINITY;
-  return Math.max(MIN_SPARE_BYTES, memoryLimit - maxmemory - PROCESS_BYTES);
+function residentLimitOf({ maxResidentBytes, maxmemory }: Size): number {
+  return maxResidentBytes || maxmemory;
+}
+
+function spareBytesOf(size: Size): number {
+  if (size.memoryLimit === 0) return Number.POSITIVE_INFINITY;
+  return Math.max(MIN_SPARE_BYTES, size.memoryLimit - residentLimitOf(size) - PROCESS_BYTES);
 }
 
 /**
@@ -78,7 +85,8 @@ function spareBytesOf({ memoryLimit, maxmemory }: Size): number {
  * @param containerBytes the cgroup's memory limit; 0 if there is none.
  */
 export function sizedDefaults(options: Options, containerBytes: number): Partial<Options> {
-  const { maxmemory, maxBatchBytes } = options;
+  const { maxBatchBytes } = options;
+  const maxmemory = residentLimitOf(options);
   const known = [containerBytes, maxmemory > 0 ? memoryLimitFor(maxmemory) : 0].filter(Boolean);
   const memoryLimit = options.memoryLimit || (known.length > 0 ? Math.min(...known) : 0);
   const spare = spareBytesOf({ memoryLimit, maxmemory });
@@ -124,7 +132,7 @@ export function budgetOf(
 ): MemoryBudget {
   const spare = spareBytesOf(size);
   const derived = Math.floor(spare / 4);
-  const ceiling = Math.max(derived, Math.floor(size.maxmemory / 2));
+  const ceiling = Math.max(derived, Math.floor(residentLimitOf(size) / 2));
   const valueBytes = Math.min(
     protoMaxBulkLen,
     protoMaxBulkLen === REDIS_VALUE_BYTES ? derived : ceiling,

@@ -155,13 +155,26 @@ const ENGINE = {
     description:
       'Memory for keys and values above which commands that need more memory are rejected. The operator derives it from the memory limit.',
   }),
+  maxResidentBytes: bytesOption({
+    default: 0,
+    min: 32 * MIB,
+    max: 1024 * GIB,
+    zeroMeans: 'no data tiering',
+    description:
+      'Enables data tiering: the memory for keys, values and indexes, above which cold values move to a file in tier-dir. maxmemory then limits all data, in memory or not.',
+  }),
+  tierDir: textOption({
+    default: '',
+    description:
+      'Directory for the file of cold values, which grows to 1.5 times maxmemory and is rebuilt at each start. Empty: the folder tier in data-dir.',
+  }),
   memoryLimit: bytesOption({
     default: 0,
     min: 64 * MIB,
     max: 4096 * GIB,
     zeroMeans: 'automatic',
     description:
-      'Memory of the whole member. The limits on values, replies, clients and log buffers are derived from it, as docs/reference/limits.md describes. Automatic: the size that maxmemory implies, or the cgroup limit if that is lower.',
+      'Memory of the whole member. The limits on values, replies, clients and log buffers are derived from it, as docs/reference/limits.md describes. Automatic: the size that max-resident-bytes or else maxmemory implies, or the cgroup limit if that is lower.',
   }),
   durability: choiceOption({
     of: ['sync', 'async'],

@@ -245,8 +245,9 @@ export class RequestDecoder {
    * Stores the likely first key of each upcoming command in `into`, for at most `most` commands and at most 16. It
    * stops at the first command that is incomplete or large. No input is consumed, and {@link next} reuses the parsed
    * result. `into` is valid until `next` is called.
+   * @param withNames puts the command's name before each key.
    */
-  firstKeysAhead(into: Arguments, most: number): void {
+  firstKeysAhead(into: Arguments, most: number, withNames = false): void {
     const source = this.#source;
     into.reset(source);
     if (!this.#readAhead(Math.min(most, MAX_READ_AHEAD))) return;
@@ -254,6 +255,7 @@ export class RequestDecoder {
     for (let at = 0; at < length; ) {
       const count = words[at + COUNT];
       if (count > 1) {
+        if (withNames) into.push(words[at + RANGES], words[at + RANGES + 1]);
         const key = at + RANGES + 2 * firstKeyOf(source, words[at + RANGES], count);
         into.push(words[key], words[key + 1]);
       }

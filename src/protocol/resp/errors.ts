@@ -330,6 +330,8 @@ export const ERRORS = {
   /** Uses the OOM prefix, which clients already treat as "no more writes for now". */
   diskFull:
     'OOM command not allowed: too few disks of this shard have free space for the transaction log; delete keys or add storage. Reads and deletes still work.',
+  tierFull:
+    'OOM command not allowed: memory and the volume for cold values are both full; delete keys or enlarge the volume. Deletes still work.',
   /** Similar to Redis' min-replicas-max-lag: acknowledged writes have been waiting too long to reach a majority. */
   lossBound:
     'NOREPLICAS Writes are refused until a majority of members has stored the earlier writes: async-loss-bound-ms was exceeded.',
@@ -491,6 +493,8 @@ export const MEMORY_ERRORS = {
     `ERR reply exceeds the limit of ${limit} bytes; read the data in parts or give the member more memory`,
   write: (limit: number): string =>
     `ERR write exceeds the limit of ${limit} bytes of log for one command, transaction or script; split it or give the member more memory`,
+  coldValues: (limit: number): string =>
+    `OOM command not allowed: it needs more than ${limit} bytes of cold values at once; split the command or give the member more memory`,
   growth: (needed: number, maxmemory: number): string =>
     `OOM command not allowed: it needs ${needed} bytes, which do not fit in 'maxmemory' (${maxmemory} bytes); delete keys or give the member more memory`,
   elements: (limit: number): string =>

@@ -5,7 +5,8 @@ import { UnitWriter } from '#storage/following/unit.ts';
 import type { Operation } from '#node/shard/following/requests.ts';
 import { ask, pass } from '../clients/ask.ts';
 import type { Reply } from '../clients/client.ts';
-import { type ShardOptions, SimShard } from '../parts/shard.ts';
+import { SimShard } from '../parts/shard.ts';
+import type { ShardOptions } from '../parts/shard-options.ts';
 
 const PATIENCE_MS = 5000;
 

@@ -6,7 +6,8 @@ import type { ShardDescriptor } from '#protocol/slots/descriptor.ts';
 import { shardName } from '#control/topology/members.ts';
 import { describe } from '../naming.ts';
 import { SimNetwork } from './network.ts';
-import { type ClusterPart, type ShardOptions, SimShard } from './shard.ts';
+import { SimShard } from './shard.ts';
+import type { ClusterPart, ShardOptions } from './shard-options.ts';
 import { World } from './world.ts';
 
 const GOSSIP_MS = 10;

@@ -19,7 +19,6 @@ import { luaParts } from '#node/session/testing/lua-parts.ts';
 import type { MemberIdentity } from '#node/shard/identity.ts';
 import { Member } from '#node/shard/member.ts';
 import { TICK_MS } from '#node/shard/missed-ticks.ts';
-import type { MemberLimits } from '#node/shard/options.ts';
 import { PEER_FRAME_MESSAGE, type Peers } from '#node/shard/ports.ts';
 import type { Settings } from '#storage/feed/payload.ts';
 import { Ownership } from '#node/shard/slots/ownership.ts';
@@ -34,6 +33,8 @@ import { openViaIoThread } from './io-thread.ts';
 import { type Kind, SimMember } from './member.ts';
 import { SimNetwork } from './network.ts';
 import { LIMITS, PROCESS, RAFT_SETTINGS, SESSION_LIMITS } from './settings.ts';
+import type { ClusterPart, ShardOptions } from './shard-options.ts';
+import { simulatedTier } from './tier.ts';
 import { World } from './world.ts';
 
 const COMMAND_INDEX = new CommandIndex(COMMANDS);
@@ -53,56 +54,6 @@ export const OPEN_ACCESS: Settings = {
 };
 
 const LOG_RETENTION: Settings = { ...OPEN_ACCESS, parameters: { 'log-retention-bytes': '1' } };
-
-export interface ShardOptions {
-  readonly seed: number;
-  /** If true, `log-retention-bytes` is set, so an idle primary logs its time. */
-  readonly retainsLog?: boolean;
-  /** The kinds of the first voters. Defaults to two data members and a log member. */
-  readonly kinds?: readonly Kind[];
-  readonly limits?: Partial<MemberLimits>;
-  readonly electionTimeoutMs?: number;
-  /** Defaults to `sync`. */
-  readonly durability?: 'sync' | 'async';
-  /** Defaults to `lease`. */
-  readonly reads?: 'lease' | 'log';
-  /** False for standalone mode. Defaults to true. */
-  readonly clusterMode?: boolean;
-  /** The command table. Defaults to that of engine version 7.2, with the test commands. */
-  readonly commands?: CommandIndex;
-  /** The database that every connection starts in. */
-  readonly database?: number;
-  /** If true, clients connect through a simulated I/O thread (io-thread.ts). */
-  readonly ioThreads?: boolean;
-  /** The leader must wait for entries that it reads from disk for a follower. */
-  readonly loadsEntries?: boolean;
-  /** The maximum rate error of a monotonic clock, as a fraction. Defaults to 0.01. */
-  readonly drift?: number;
-  /** The maximum error of a wall clock. */
-  readonly wallErrorMs?: number;
-  /** The maximum bytes of entries in one disk write. */
-  readonly maxBatchBytes?: number;
-  /** The format level that members can read at first. Defaults to the newest. */
-  readonly formatLevel?: number;
-  /** If set, members have a heartbeat thread that covers stalls of up to this length. */
-  readonly maxStallMs?: number;
-  /** The number of that thread's heartbeats in an election timeout. Defaults to 8. */
-  readonly threadHeartbeats?: number;
-  /** Returns the initial snapshot for these voters, at index 1 and term 1. By default the shard starts empty. */
-  readonly begin?: (voters: readonly string[]) => Uint8Array;
-  /** The shard's part in a cluster of several shards. By default it is the only shard. */
-  readonly part?: ClusterPart;
-}
-
-/** The settings of a shard that shares its simulated world with other shards. */
-export interface ClusterPart {
-  readonly shard: string;
-  readonly slots: readonly (readonly [number, number])[];
-  readonly world: World;
-  readonly network: SimNetwork;
-  /** The number of members in the shards that were created before this one. */
-  readonly before: number;
-}
 
 const ALL_SLOTS: ClusterPart['slots'] = [[0, 16383]];
 
@@ -436,6 +387,7 @@ export class SimShard {
         },
         wake: () => this.#wake(node),
         vectors: testPlatform,
+        tier: simulatedTier(this, node, generation),
         lua: luaParts((_level, text) => this.#note(node, text)),
         wakeAtOnce: () => this.#wakeAtOnce(node),
         wakeAt: this.#wakeTimer(node),

@@ -4,6 +4,7 @@ import type { Member } from '#node/shard/member.ts';
 import type { ProcessInfo } from '#node/shard/options.ts';
 import { commandMetrics, type CommandGroups } from './commands.ts';
 import { hostMetrics } from './host.ts';
+import { tierMetrics } from './tier.ts';
 import type { MetricsSample } from '#monitoring/metrics/metrics.ts';
 
 export interface SampleSources {
@@ -64,6 +65,7 @@ export function sampleOf(sources: SampleSources): MetricsSample {
     role: Object.fromEntries(ROLES.map((role) => [role, role === sources.role ? 1 : 0])),
     ...commandMetrics(member?.host.statistics ?? null, sources),
     ...keyspaceMetrics(member),
+    ...tierMetrics(member),
     ...hostMetrics(member?.keyspace.reservedBytes ?? 0, member?.keyspace.heldBytes ?? 0),
     ...logMetrics(sources),
     logUsualSyncSeconds: sources.usualSyncSeconds,

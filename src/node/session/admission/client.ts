@@ -18,6 +18,7 @@ import {
 import type { ClientState } from '#node/session/connection/client-state.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 import type { Refusal, Router, ShardState } from '#node/session/host.ts';
+import { PARKED } from './cold-keys.ts';
 import { isThrottled } from './index-throttle.ts';
 import { isForThisMember } from './member-commands.ts';
 import { isHeldByPause, mayChange } from './pausing.ts';
@@ -34,7 +35,7 @@ import { checkCommand, checkForm, errorOfFault, errorOfShortage, findCommand } f
 
 /** A session whose command can be parked until the host lets it run. */
 interface Client extends ClientState {
-  park(entry: CommandEntry, args: Arguments): void;
+  park(entry: CommandEntry, args: Arguments): unknown;
   hold(entry: CommandEntry, args: Arguments): void;
   resume(): void;
 }
@@ -59,6 +60,10 @@ export interface AdmissionHost<S>
       readonly isLong: boolean;
       readonly busyError: string;
     };
+    /** Null without data tiering. */
+    readonly coldKeys: {
+      admit(session: S, entry: CommandEntry, args: Arguments): string | null;
+    } | null;
     run(session: S, entry: CommandEntry, args: Arguments): void;
   };
 }
@@ -138,7 +143,10 @@ export function admitKnown<S extends Client>(
   } else if (entry.withoutAuth && host.logins.defers(session, args, host.users)) {
     session.park(entry, args);
   } else {
-    host.runner.run(session, entry, args);
+    const { runner } = host;
+    const outcome = runner.coldKeys === null ? null : runner.coldKeys.admit(session, entry, args);
+    if (outcome === null) runner.run(session, entry, args);
+    else if (outcome !== PARKED) refuse(session, host, entry, outcome);
   }
 }
 

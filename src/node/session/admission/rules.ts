@@ -81,6 +81,7 @@ export function errorOfFault(fault: Fault, limits: CommandLimits): string {
 }
 
 export function errorOfShortage(shortage: Shortage): string {
+  if (shortage === 'tier') return ERRORS.tierFull;
   return shortage === 'disk' ? ERRORS.diskFull : ERRORS.outOfMemory;
 }
 

@@ -112,8 +112,7 @@ export class ScriptAdmission {
     const shortage = entry.denyOom ? this.#shortage : null;
     if (shortage === null) return null;
     // No script may use the disks' reserve, which deletes need.
-    const mayExceed =
-      shortage === 'memory' && (this.#calledWrite || (this.#flags & ALLOW_OOM) !== 0);
+    const mayExceed = shortage !== 'disk' && (this.#calledWrite || (this.#flags & ALLOW_OOM) !== 0);
     return mayExceed ? null : errorOfShortage(shortage);
   }
 

@@ -111,10 +111,10 @@ export class ScriptBudget {
     if (2 * keyspace.openBatchBytes + this.#extraBytes > limits.writeBytes) return false;
     const { heldBytes } = keyspace;
     const atStart = this.#heldBytesAtStart;
-    const { maxmemoryBytes } = node.settings;
-    if (maxmemoryBytes === 0 || heldBytes <= atStart || heldBytes <= maxmemoryBytes) return true;
+    const limitBytes = node.settings.residentLimitBytes;
+    if (limitBytes === 0 || heldBytes <= atStart || heldBytes <= limitBytes) return true;
     // `maxHeldBytes` keeps a series of allow-oom scripts from each adding its full share.
-    const baseBytes = Math.min(Math.max(atStart, maxmemoryBytes), maxHeldBytes(maxmemoryBytes));
+    const baseBytes = Math.min(Math.max(atStart, limitBytes), maxHeldBytes(limitBytes));
     // The other half is for the interpreter.
     return heldBytes <= baseBytes + limits.overshootBytes / 2;
   }

@@ -125,7 +125,7 @@ export class ScriptRunner implements LuaHost {
 
   /** The memory limit of an interpreter, in bytes. It depends on `maxmemory`. */
   get limitBytes(): number {
-    const eighth = (this.#host.node.settings.maxmemoryBytes || Infinity) / 8;
+    const eighth = (this.#host.node.settings.residentLimitBytes || Infinity) / 8;
     return Math.floor(Math.max(MIN_LIMIT_BYTES, Math.min(MAX_LIMIT_BYTES, eighth)));
   }
 
@@ -366,6 +366,8 @@ export class ScriptRunner implements LuaHost {
       return this.#endedWith !== null;
     }
     const pushedBefore = pushes.madeBytes;
+    const { tier } = this.#host.keyspace;
+    const loadsBefore = tier === null ? 0 : tier.blockingLoads;
     const { session } = this.#runner;
     session.exceededLimits = false;
     const refusal =
@@ -398,7 +400,8 @@ export class ScriptRunner implements LuaHost {
     if ((entry.isWrite || pushedBytes > 0) && !this.#budget.checkMemory(entry, pushedBytes)) {
       this.#endAsTooLarge();
     }
-    return this.#endedWith !== null || entry.mayTakeLong || isLarge;
+    const hasBlocked = tier !== null && tier.blockingLoads !== loadsBefore;
+    return this.#endedWith !== null || entry.mayTakeLong || isLarge || hasBlocked;
   }
 
   mayRun(

@@ -20,6 +20,7 @@ import { type EngineIdentity, engineOf } from '#engine/commands/server/version.t
 import { COMMANDS } from '#engine/commands/table.ts';
 import { infoData } from '#engine/commands/testing/info-data.ts';
 import { Keyspace } from '#storage/keyspace/keyspace.ts';
+import { MemoryTierFile, testTier } from '#storage/keyspace/testing/memory-file.ts';
 import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
@@ -159,7 +160,9 @@ export class TestClient {
 }
 
 export class TestHost implements SessionHost, RunnerHost {
-  readonly keyspace = new Keyspace({ hashSeed: [1, 2] });
+  readonly keyspace: Keyspace;
+  /** With a tier, its reads finish in the iteration that starts them, unless this is set to null. */
+  settledFile: MemoryTierFile | null;
   readonly sessions = new Map<number, Session>();
   limits: ShardState['limits'] = {
     bulkBytes: 512 << 20,
@@ -193,7 +196,7 @@ export class TestHost implements SessionHost, RunnerHost {
   readonly clientMemory = new ClientMemory(() => this.clientLimits);
   readonly pushes = new Pushes(this);
   readonly publisher = new Publisher(this.pushes, () => undefined, 1 << 20);
-  readonly clientTracking = new ClientTracking(this);
+  readonly clientTracking: ClientTracking;
   readonly monitors = new Monitors(this);
   readonly lua = luaParts((level, text) => this.logged.push(`${level} ${text}`));
   /** The messages that scripts have logged. */
@@ -229,11 +232,19 @@ export class TestHost implements SessionHost, RunnerHost {
   /** Replace it to verify tokens or to record the audit trail. */
   logins = new Logins({ clock: this.clock, wake: () => undefined });
   /** Its jobs advance only when the test calls `search.run`. */
-  readonly search: SearchService = new SearchService(searchHostOf(this));
+  readonly search: SearchService;
   #nextId = 1;
 
   /** @param commandIndex the commands that the node admits */
-  constructor(users: readonly UserDefinition[] = [OPEN_USER], commandIndex = commands) {
+  constructor(
+    users: readonly UserDefinition[] = [OPEN_USER],
+    commandIndex = commands,
+    tier = testTier(),
+  ) {
+    this.keyspace = new Keyspace({ hashSeed: [1, 2], tier });
+    this.settledFile = tier?.file instanceof MemoryTierFile ? tier.file : null;
+    this.clientTracking = new ClientTracking(this);
+    this.search = new SearchService(searchHostOf(this));
     this.statistics = new CommandStatistics(commandIndex.size);
     this.users = usersOf(1, users);
     this.keyspace.openBatch = 1;
@@ -302,6 +313,10 @@ export class TestHost implements SessionHost, RunnerHost {
   awaitTurn(session: Session): void {
     this.#answered.push(session);
     if (!this.#inUnit) this.#endTurn();
+    if (this.settledFile === null || !session.coldWait?.waiter.pending) return;
+    this.settledFile.settle();
+    this.later.delete(session);
+    session.resume();
   }
 
   /** Serves commands blocked on keys, as a real host does at the end of an iteration. */

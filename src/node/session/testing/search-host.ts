@@ -20,7 +20,7 @@ export function searchHostOf(host: ShardState & UnitBoundaries): SearchHost {
     holdsReads: false,
     mayWrite: true,
     waitsForCommit: true,
-    maxmemoryBytes: 0,
+    residentLimitBytes: 0,
     get resultBytes() {
       return Math.min(8 << 20, host.limits.replyBytes / 3);
     },

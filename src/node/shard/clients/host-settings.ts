@@ -59,7 +59,10 @@ export function applySettings(
 export function updateMemoryLimits(host: SettingsHost): void {
   const { budget, clientMemory, relays, replies } = host;
   clientMemory.refresh();
-  host.keyspace.limitBytes = Math.max(0, host.maxmemoryBytes - clientMemory.borrowedBytes);
+  host.keyspace.limitBytes = Math.max(
+    0,
+    host.settings.residentLimitBytes - clientMemory.borrowedBytes,
+  );
   replies.maxBytes = Math.min(budget.replyBytes, clientMemory.affordableReplyBytes);
   const replyBytes = replies.maxBytes;
   if (replyBytes !== host.limits.replyBytes) host.limits = { ...host.limits, replyBytes };
@@ -73,7 +76,7 @@ export function clientMemoryLimitsOf(host: SettingsHost): ClientMemoryLimits {
   return {
     clientBytes: host.budget.clientBytes,
     replyBytes: host.budget.replyBytes,
-    unusedBytes: Math.max(0, host.maxmemoryBytes - host.keyspace.heldBytes),
+    unusedBytes: Math.max(0, host.settings.residentLimitBytes - host.keyspace.heldBytes),
     sharedBytes: host.publisher.subscriptions.bytes + host.clientTracking.keys.bytes,
   };
 }

@@ -1,6 +1,6 @@
 /**
  * Decides whether a command may run on this member now, from its slot, the member's role, switchovers, slot migrations,
- * paused scripts and urgent compaction. Keeps the sessions whose commands are parked until they may be retried.
+ * paused scripts and memory pressure. Keeps the sessions whose commands are parked until they may be retried.
  */
 import type { CommandEntry } from '#engine/commands/command-index.ts';
 import type { Refusal } from '#node/session/host.ts';
@@ -12,7 +12,7 @@ import type { Proxying } from './proxying.ts';
 import { CLUSTER_DOWN, READ_ONLY, STALE } from './refusals.ts';
 import type { ServingView } from './serving-view.ts';
 
-export type RoutingMember = Pick<MemberState, 'keyspace' | 'parking' | 'slotMigration' | 'state'>;
+export type RoutingMember = Pick<MemberState, 'parking' | 'slotMigration' | 'state'>;
 
 interface RoutingHost
   extends Pick<
@@ -51,7 +51,7 @@ export class Routing {
     }
     let refusal = this.#routeByRole(slot, write, session);
     if (refusal === null && host.runner.holdsCommands) refusal = PARK;
-    if (refusal === null && changes && this.#member.keyspace.needsCompaction) refusal = PARK;
+    if (refusal === null && changes && host.gate.delaysChanges) refusal = PARK;
     if (refusal === PARK) this.#parked.add(session);
     return refusal;
   }
@@ -78,7 +78,7 @@ export class Routing {
 
   /** Parked commands can be run or redirected in the next iteration. */
   get parkedMayGo(): boolean {
-    return this.#parked.size > 0 && !this.#mustPark && !this.#member.keyspace.needsCompaction;
+    return this.#parked.size > 0 && !this.#mustPark && !this.#host.gate.delaysChanges;
   }
 
   resumeParked(): void {

@@ -36,10 +36,11 @@ export function checkCapacity({ gate }: ServingView, hasItems: boolean): void {
 
 /** Checks that the running unit may continue. */
 export function checkGrowth(host: ServingView): void {
-  const { keyspace, limits, maxmemoryBytes } = host;
+  const { keyspace, limits } = host;
+  const { residentLimitBytes } = host.settings;
   if (keyspace.effects.length > maxUnitBytes(host)) throw writeTooLarge(host);
-  if (maxmemoryBytes === 0) return;
-  if (keyspace.heldBytes > maxHeldBytes(maxmemoryBytes) + limits.overshootBytes)
+  if (residentLimitBytes === 0) return;
+  if (keyspace.heldBytes > maxHeldBytes(residentLimitBytes) + limits.overshootBytes)
     throw outOfMemory();
 }
 

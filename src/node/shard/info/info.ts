@@ -126,6 +126,7 @@ export function infoOf(
       logBufferBytes: member.batches.inFlightBytes + keyspace.effects.length,
       compactionMoves: keyspace.compactionMoves,
     },
+    tier: keyspace.tier?.statistics ?? null,
     scripts: {
       count: host.scripts.count,
       textBytes: host.scripts.textBytes,

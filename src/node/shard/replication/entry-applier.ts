@@ -27,6 +27,7 @@ import type { Disk } from '#node/shard/ports.ts';
 import type { Restore } from '#node/shard/snapshots/restore.ts';
 import type { SnapshotHead } from '#storage/snapshot/format.ts';
 import type { Batches } from './batches.ts';
+import { EntriesAhead } from './entries-ahead.ts';
 
 /** The log on disk, from which the keyspace can be rebuilt. */
 export interface DurableLog {
@@ -59,6 +60,8 @@ export interface EntryApplierEvents extends DecoderEvents {
 const MAX_BACKLOG_ENTRIES = 10_000;
 /** The entry bytes read and applied in one slice (about a millisecond), so that other work can run in between. */
 const SLICE_BYTES = 1 << 20;
+/** The most entry bytes that stay queued while the applier waits for the tier. */
+const MAX_WAITING_BYTES = 8 << 20;
 
 export class EntryApplier {
   appliedIndex: number;
@@ -70,6 +73,8 @@ export class EntryApplier {
   readonly #log: DurableLog;
   /** Null on a log member. */
   readonly #keyspace: Keyspace | null;
+  /** Null without data tiering. */
+  readonly #ahead: EntriesAhead | null;
   readonly #batches: Batches;
   readonly #events: EntryApplierEvents;
   /** Committed entries from Raft in ascending order. Those from `#queueAt` on are not applied yet. */
@@ -99,6 +104,8 @@ export class EntryApplier {
     this.committedIndex = 0;
     this.#log = log;
     this.#keyspace = keyspace;
+    const tier = keyspace?.tier ?? null;
+    this.#ahead = tier === null ? null : new EntriesAhead(tier);
     this.#batches = batches;
     this.#events = events;
     this.#decoder = new EntryDecoder(events);
@@ -163,6 +170,7 @@ export class EntryApplier {
   /** Discards the keyspace. {@link run} then reloads it from `restore`, if given, and replays the log. */
   rebuild(restore: Restore | null): void {
     this.#keyspace?.clear();
+    this.#ahead?.reset();
     this.#batches.abandon();
     this.#forgetQueue();
     this.appliedIndex = 0;
@@ -180,7 +188,9 @@ export class EntryApplier {
   }
 
   #runRestore(restore: Restore): boolean {
-    if (!restore.isReady()) return false;
+    // Spills leave gaps in the arena even while a snapshot loads.
+    if (this.#keyspace?.needsCompaction === true) return true;
+    if (this.#ahead?.lacksMemory === true || !restore.isReady()) return false;
     const head = restore.step();
     if (head === null) return true;
     this.#restore = null;
@@ -200,6 +210,7 @@ export class EntryApplier {
   #runQueue(): boolean {
     let bytes = 0;
     while (this.#queueAt < this.#queue.length) {
+      if (!this.#isReady(this.#queue, this.#queueAt)) return this.#waitWithQueue();
       const entry = this.#queue[this.#queueAt];
       bytes += entry.payload.length;
       if (!this.#apply(entry)) return true;
@@ -208,6 +219,22 @@ export class EntryApplier {
     }
     this.#forgetQueue();
     return !this.caughtUp;
+  }
+
+  /** False if the entry must wait for the tier. A primary has already executed its entries. */
+  #isReady(entries: readonly Entry[], at: number): boolean {
+    if (this.#ahead === null || this.#keyspace?.recording === true) return true;
+    return this.#ahead.isReady(entries, at);
+  }
+
+  /** Drops a long queue, which is read from disk again. Returns false, because nothing can be applied now. */
+  #waitWithQueue(): false {
+    let bytes = 0;
+    for (let at = this.#queueAt; at < this.#queue.length && bytes <= MAX_WAITING_BYTES; at++) {
+      bytes += this.#queue[at].payload.length;
+    }
+    if (bytes > MAX_WAITING_BYTES) this.#forgetQueue();
+    return false;
   }
 
   #forgetQueue(): void {
@@ -223,9 +250,15 @@ export class EntryApplier {
     const committed = head === 0 ? this.committedIndex : head - 1;
     const last = Math.min(committed, this.#log.durableIndex);
     if (last < next) return false;
+    if (this.#ahead?.isWaiting === true && this.#keyspace?.recording === false) {
+      return this.#waitWithQueue();
+    }
     const entries = this.#log.read(next, last + 1, SLICE_BYTES);
     invariant(entries.length > 0 && entries[0].index === next, 'a committed entry can be read');
-    for (const entry of entries) if (!this.#apply(entry)) return true;
+    for (let at = 0; at < entries.length; at++) {
+      if (!this.#isReady(entries, at)) return this.#waitWithQueue();
+      if (!this.#apply(entries[at])) return true;
+    }
     return !this.caughtUp;
   }
 

@@ -161,7 +161,7 @@ export class SlotMigration implements MigrationHost {
   }
 
   get hasCapacity(): boolean {
-    if (this.#member.gate.diskFull) return false;
+    if (this.#member.gate.diskFull || this.keys.tier?.refusesLoads === true) return false;
     const { maxmemoryBytes } = this.#member.host;
     return maxmemoryBytes === 0 || this.keys.isWithin(maxmemoryBytes);
   }

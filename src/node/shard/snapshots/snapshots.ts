@@ -296,8 +296,10 @@ export class Snapshots {
     if (this.#server.hasWaiting) this.#server.answerLoaded(this.#options.clock.monotonicMs());
     if (this.#extraSlices === 0 || making?.state !== 'scanning') return false;
     if (making.sink.pendingBytes > MAX_PENDING_BYTES) return false;
-    this.#extraSlices--;
     this.#scanSlice(making, this.#sliceMs, SCAN_RECORDS_IN_TICK);
+    // The tier wakes the member when it has read more.
+    if (making.writer.isWaiting) return false;
+    this.#extraSlices--;
     return this.#extraSlices > 0;
   }
 
@@ -340,8 +342,8 @@ export class Snapshots {
   get #needsSpace(): boolean {
     const { keyspace, logIsShort, freeBytes } = this.#options;
     if (keyspace === null || logIsShort()) return true;
-    const { heldBytes, memoryBytes } = keyspace;
-    return freeBytes() < memoryBytes || heldBytes - memoryBytes > MAX_DEAD_BYTES;
+    const { heldBytes, hotBytes, memoryBytes } = keyspace;
+    return freeBytes() < memoryBytes || heldBytes - hotBytes > MAX_DEAD_BYTES;
   }
 
   #scanSlice(making: Making, sliceMs: number, maxRecords: number): void {
@@ -349,12 +351,12 @@ export class Snapshots {
     const endMs = clock.monotonicMs() + sliceMs;
     let records = maxRecords;
     while (records > 0 && making.sink.pendingBytes <= MAX_PENDING_BYTES) {
-      if (making.writer.step(SCAN_RECORDS)) {
+      if (making.writer.step(SCAN_RECORDS, false)) {
         making.state = 'scanned';
         return;
       }
       records -= SCAN_RECORDS;
-      if (clock.monotonicMs() >= endMs) break;
+      if (making.writer.isWaiting || clock.monotonicMs() >= endMs) break;
     }
   }
 

@@ -1,0 +1,147 @@
+import { expect, test } from 'vitest';
+import { COMMANDS } from '#engine/commands/table.ts';
+import { request, TestHost } from '#node/session/testing/host.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { eagerTier, MemoryTierFile } from '#storage/keyspace/testing/memory-file.ts';
+import type { Tier } from '#storage/keyspace/tier/tier.ts';
+
+const VALUE = 'v'.repeat(1000);
+const BULK = `$1000\r\n${VALUE}\r\n`;
+
+/** Returns a host whose keys `{k}0` to `{k}19` are cold, and whose reads finish only on `finishReads`. */
+function coldHost(clusterMode = true) {
+  const file = new MemoryTierFile();
+  const host = new TestHost(undefined, undefined, eagerTier(file));
+  host.clusterMode = clusterMode;
+  const client = host.connect();
+  const tier = host.keyspace.tier as Tier;
+  const spillAll = (): void => {
+    tier.isFrozen = false;
+    for (let i = 0; i < 16; i++) tier.relieve();
+    file.settle();
+    tier.isFrozen = true;
+  };
+  for (let n = 0; n < 20; n++) client.send('SET', `{k}${n}`, VALUE);
+  spillAll();
+  host.settledFile = null;
+  const before = { ...file.counts };
+  const finishReads = (): string => {
+    file.settle();
+    for (const session of host.later) if (host.later.delete(session)) session.resume();
+    return client.connection.take();
+  };
+  const reads = () => [
+    file.counts.reads - before.reads,
+    file.counts.blockingReads - before.blockingReads,
+  ];
+  return { host, client, tier, file, finishReads, reads, spillAll };
+}
+
+test('a command on a cold key parks, and other clients continue meanwhile', () => {
+  const { host, client, finishReads, reads } = coldHost();
+  expect(client.send('MGET', '{k}0', '{k}1')).toBe('');
+  expect(host.connect().send('SET', '{k}1', 'new')).toBe('+OK\r\n');
+  expect(finishReads()).toBe(`*2\r\n${BULK}$3\r\nnew\r\n`);
+  expect(reads()).toEqual([2, 0]);
+});
+
+test('a parked session loads the keys of its next commands, except those that they overwrite', () => {
+  const { client, finishReads, reads } = coldHost();
+  const commands = [0, 1, 2].map((n) => request('GET', `{k}${n}`));
+  client.raw(Buffer.concat([...commands, request('SET', '{k}3', 'x'), request('TTL', '{k}4')]));
+  expect(finishReads()).toBe(`${BULK.repeat(3)}+OK\r\n:-1\r\n`);
+  expect(reads()).toEqual([3, 0]);
+});
+
+test('EXEC loads the keys of its whole queue, and a script its declared keys, in any database', () => {
+  const { client, finishReads, reads, spillAll } = coldHost(false);
+  client.send('SELECT', 3);
+  for (const key of ['a', 'b', 'c', 'undeclared']) client.send('SET', key, VALUE);
+  spillAll();
+  client.send('MULTI');
+  expect([client.send('STRLEN', 'a'), client.send('APPEND', 'b', 'x')]).toEqual([
+    '+QUEUED\r\n',
+    '+QUEUED\r\n',
+  ]);
+  expect(client.send('EXEC')).toBe('');
+  expect(finishReads()).toBe('*2\r\n:1000\r\n:1001\r\n');
+  const script = 'return #redis.call("GET", KEYS[1]) + #redis.call("GET", "undeclared")';
+  expect(client.send('EVAL', script, 1, 'c')).toBe('');
+  expect(finishReads()).toBe(':2000\r\n');
+  expect(reads()).toEqual([3, 1]);
+});
+
+test('a command parks only once, and then loads synchronously', () => {
+  const { client, file, finishReads, reads, spillAll } = coldHost();
+  client.send('GET', '{k}0');
+  client.session.resume();
+  expect(client.session.parked).toBe(true);
+  file.settle();
+  spillAll();
+  expect(finishReads()).toBe(BULK);
+  expect(reads()[1]).toBeGreaterThan(0);
+});
+
+test.each([
+  [['SET', '{k}0', 'x'], '+OK'],
+  [['SET', '{k}0', 'x', 'XX', 'KEEPTTL'], '+OK'],
+  [['SET', '{k}0', 'x', 'NX'], '$-1'],
+  [['SETEX', '{k}0', 100, 'x'], '+OK'],
+  [['SETNX', '{k}0', 'x'], ':0'],
+  [['MSET', '{k}0', 'x', '{k}1', 'y'], '+OK'],
+  [['MSETNX', '{k}0', 'x'], ':0'],
+  [['DEL', '{k}0', '{k}1'], ':2'],
+  [['UNLINK', '{k}0'], ':1'],
+  [['EXISTS', '{k}0', '{k}1'], ':2'],
+  [['TOUCH', '{k}0'], ':1'],
+  [['TYPE', '{k}0'], '+string'],
+  [['PTTL', '{k}0'], ':-1'],
+  [['WATCH', '{k}0'], '+OK'],
+  [['SCAN', 0, 'TYPE', 'hash', 'COUNT', 100], '*2'],
+  [['SUNIONSTORE', '{k}0', '{k}none'], ':0'],
+  [['FLUSHALL'], '+OK'],
+])('%j loads nothing', (words, reply) => {
+  const { client, tier } = coldHost();
+  const { loads } = tier.statistics;
+  expect(client.send(...words).split('\r\n')[0]).toBe(reply);
+  expect(tier.statistics.loads).toBe(loads);
+});
+
+test('a command that needs too many cold values is refused before it changes anything', () => {
+  const { host, client, finishReads } = coldHost(false);
+  host.limits = { ...host.limits, overshootBytes: 5000 };
+  const keys = Array.from({ length: 10 }, (_, n) => `{k}${n}`);
+  const refusal = /^-OOM command not allowed: it needs more than 5000 bytes of cold values/;
+  expect(client.send('BITOP', 'OR', 'out', ...keys)).toMatch(refusal);
+  const script = `redis.call("SET", "out", 1) return redis.pcall("MGET", unpack(ARGV))`;
+  expect(client.send('EVAL', script, 0, ...keys)).toMatch(/^-/);
+  client.send('RPUSH', 'ids', ...keys.keys());
+  expect(client.send('SORT', 'ids', 'GET', '{k}*', 'STORE', 'out')).toMatch(refusal);
+  expect(client.send('EXISTS', 'out')).toBe(':0\r\n');
+  client.send('MULTI');
+  for (let n = 10; n < 20; n++) client.send('STRLEN', `{k}${n}`);
+  expect(client.send('EXEC') + finishReads()).toBe(`*10\r\n${':1000\r\n'.repeat(10)}`);
+});
+
+test('if memory and the tier are full, cold reads get an error, and hot reads and deletes work', () => {
+  const file = new MemoryTierFile(64 * 1024, 16);
+  const host = new TestHost(undefined, undefined, { file, residentBytes: 1 << 20 });
+  const client = host.connect();
+  const tier = host.keyspace.tier as Tier;
+  let count = 0;
+  while (!tier.refusesLoads) {
+    client.send('SET', `k${count++}`, VALUE);
+    do file.settle();
+    while (tier.work());
+  }
+  const replies = new Set(Array.from({ length: count }, (_, n) => client.send('GET', `k${n}`)));
+  expect(replies).toEqual(new Set([BULK, `-${ERRORS.tierFull}\r\n`]));
+  for (let n = 1; n < count; n++) expect(client.send('DEL', `k${n}`)).toBe(':1\r\n');
+  expect(client.send('GET', 'k0')).toBe(BULK);
+});
+
+test('every key spec starts with the flag that tells whether its value is needed', () => {
+  const specs = COMMANDS.flatMap((spec) => [spec, ...(spec.subcommands ?? [])]);
+  const firstFlags = new Set(specs.flatMap(({ keys }) => keys.map(({ flags }) => flags[0])));
+  expect(firstFlags).toEqual(new Set(['RO', 'RW', 'OW', 'RM', 'not_key']));
+});

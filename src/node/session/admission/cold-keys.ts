@@ -1,0 +1,178 @@
+/**
+ * Prepares commands for data tiering. A client's command whose keys are cold is parked while they load, so that it does
+ * not hold up other clients. It parks only once: if a value is cold again afterward, its lookup loads it synchronously.
+ * A command whose cold values do not fit into memory is refused before it changes anything.
+ */
+import { ByteWriter } from '#base/bytes.ts';
+import type { CommandEntry } from '#engine/commands/command-index.ts';
+import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
+import type { KeyFlag, KeySpec } from '#engine/commands/spec.ts';
+import type { ShardState } from '#node/session/host.ts';
+import type { Transaction } from '#node/session/transaction.ts';
+import { Arguments } from '#protocol/resp/arguments.ts';
+import type { RequestDecoder } from '#protocol/resp/decoder.ts';
+import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { PREFIXES } from '#storage/keyspace/databases.ts';
+import { LoadWaiter } from '#storage/keyspace/tier/read-ahead.ts';
+import type { Tier } from '#storage/keyspace/tier/tier.ts';
+
+const COMMANDS_AHEAD = 16;
+const NO_BYTES = new Uint8Array(0);
+
+/** The loads that a session waits for. */
+export interface ColdWait {
+  /** The parked command, whose arguments are the same object at each retry. */
+  readonly args: Arguments;
+  readonly waiter: LoadWaiter;
+}
+
+export interface ColdClient {
+  readonly database: number;
+  readonly transaction: Transaction;
+  readonly input: { readonly decoder: RequestDecoder };
+  coldWait: ColdWait | null;
+  /** Returns the arguments that the session keeps. */
+  park(entry: CommandEntry, args: Arguments): Arguments;
+}
+
+type ColdKeysHost<S> = Pick<ShardState, 'keyspace' | 'limits' | 'node'> & {
+  resumeLater(session: S): void;
+};
+
+export class ColdKeys<S extends ColdClient> {
+  readonly #tier: Tier;
+  readonly #host: ColdKeysHost<S>;
+  readonly #keys = new KeyPositions();
+  readonly #storedName = new ByteWriter();
+  readonly #ahead = new Arguments();
+  readonly #name = new Arguments();
+
+  constructor(tier: Tier, host: ColdKeysHost<S>) {
+    this.#tier = tier;
+    this.#host = host;
+  }
+
+  /** Returns the error if the cold values of this command do not fit into memory now; otherwise null. */
+  refusalOf({ database }: S, entry: CommandEntry, args: Arguments): string | null {
+    // One value always fits into the overshoot.
+    if (entry.keyAt > 0 && !this.#tier.refusesLoads) return null;
+    return this.#refusal(entry, this.#visitCommand(entry, args, database, null));
+  }
+
+  /** Admits a client's command. Returns null if it may run now, and otherwise 'parked' or its error. */
+  admit(session: S, entry: CommandEntry, args: Arguments): string | null {
+    const wait = session.coldWait;
+    const hasWaited = wait !== null && wait.args === args;
+    if (hasWaited && wait.waiter.pending > 0) {
+      session.park(entry, args);
+      return PARKED;
+    }
+    session.coldWait = null;
+    const coldBytes = this.#visit(session, entry, args, null);
+    if (coldBytes === 0) return null;
+    const refusal = this.#refusal(entry, coldBytes);
+    return refusal !== null || hasWaited ? refusal : this.#load(session, entry, args);
+  }
+
+  #refusal(entry: CommandEntry, coldBytes: number): string | null {
+    if (coldBytes === 0) return null;
+    if (this.#tier.refusesLoads) return ERRORS.tierFull;
+    const { overshootBytes } = this.#host.limits;
+    // Values spill again between the commands of a transaction or script.
+    const isTooMuch = coldBytes > overshootBytes && !entry.mayTouchAnyKey;
+    return isTooMuch ? MEMORY_ERRORS.coldValues(overshootBytes) : null;
+  }
+
+  #load(session: S, entry: CommandEntry, args: Arguments): string | null {
+    const waiter = new LoadWaiter(() => this.#host.resumeLater(session));
+    this.#visit(session, entry, args, waiter);
+    if (waiter.pending === 0) return null;
+    const { isWrite, mayReplicate } = entry;
+    const writes = entry.isExec ? session.transaction.writes : isWrite || mayReplicate;
+    if (writes) this.#tier.loadsForWrites += waiter.pending;
+    session.coldWait = { args: session.park(entry, args), waiter };
+    this.#requestAhead(session);
+    return PARKED;
+  }
+
+  /** Returns the memory that the cold keys of a command or transaction need. With a waiter, it also requests them. */
+  #visit(session: S, entry: CommandEntry, args: Arguments, waiter: LoadWaiter | null): number {
+    const { transaction, database } = session;
+    if (!entry.isExec) return this.#visitCommand(entry, args, database, waiter);
+    const { entries } = transaction;
+    const { overshootBytes } = this.#host.limits;
+    let coldBytes = 0;
+    for (let at = 0; at < entries.length && coldBytes <= overshootBytes; at++) {
+      coldBytes += this.#visitCommand(entries[at], transaction.argsAt(at), database, waiter);
+    }
+    return coldBytes;
+  }
+
+  #visitCommand(
+    { hasKeys, keyAt, spec }: CommandEntry,
+    args: Arguments,
+    database: number,
+    waiter: LoadWaiter | null,
+  ): number {
+    if (!hasKeys || spec.ignoresValues === true) return 0;
+    if (keyAt > 0) {
+      return readsValue(spec.keys[0], args) ? this.#visitKey(args, keyAt, database, waiter) : 0;
+    }
+    const keys = this.#keys;
+    const { overshootBytes } = this.#host.limits;
+    extractKeys(spec, args, keys);
+    let coldBytes = 0;
+    for (let k = 0; k < keys.count && coldBytes <= overshootBytes; k++) {
+      if (!readsValue(keys.specs[k], args)) continue;
+      coldBytes += this.#visitKey(args, keys.positions[k], database, waiter);
+    }
+    return coldBytes;
+  }
+
+  #visitKey(args: Arguments, at: number, database: number, waiter: LoadWaiter | null): number {
+    const { databaseMap } = this.#host.keyspace;
+    let { bytes } = args;
+    let start = args.start(at);
+    let end = args.end(at);
+    if (database !== 0 || databaseMap.isStored) {
+      const name = this.#storedName;
+      name.clear();
+      name.raw(PREFIXES[databaseMap.physicalDbOf(database)]);
+      name.raw(bytes, start, end);
+      ({ bytes, length: end } = name);
+      start = 0;
+    }
+    if (waiter === null) return this.#tier.coldBytesOf(bytes, start, end);
+    return this.#tier.request(bytes, start, end, waiter);
+  }
+
+  /** Requests the first keys of the session's next commands, which would otherwise each wait in turn. */
+  #requestAhead({ input, database }: S): void {
+    if (!input.decoder.hasUnparsedInput) return;
+    const { keyspace, node } = this.#host;
+    const ahead = this.#ahead;
+    const name = this.#name;
+    const waiter = new LoadWaiter();
+    keyspace.endPrefetch();
+    input.decoder.firstKeysAhead(ahead, COMMANDS_AHEAD, true);
+    for (let at = 0; at < ahead.count; at += 2) {
+      name.reset(ahead.bytes);
+      name.push(ahead.start(at), ahead.end(at));
+      const entry = node.commands.find(name);
+      if (entry === undefined || !entry.hasKeys || entry.spec.ignoresValues === true) continue;
+      if (readsValue(entry.spec.keys[0], name)) this.#visitKey(ahead, at + 1, database, waiter);
+    }
+    // Drop the references so that the input can be garbage collected.
+    ahead.reset(NO_BYTES);
+    name.reset(NO_BYTES);
+  }
+}
+
+export const PARKED = 'parked';
+
+/** False for a key that is only overwritten or deleted. A wrong answer costs time, but changes no result. */
+function readsValue(spec: KeySpec, args: Arguments): boolean {
+  const flags: readonly KeyFlag[] = spec.flagsFor === undefined ? spec.flags : spec.flagsFor(args);
+  const [access] = flags;
+  return access === 'RO' || access === 'RW';
+}
