@@ -96,6 +96,26 @@ spec:
                   type: string
                   maxLength: 63
                   pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                dataTiering:
+                  description: Moves cold values from memory to a disk, so that a shard can hold more data than its memory. It can only be enabled at creation.
+                  type: object
+                  required:
+                    - capacity
+                  properties:
+                    capacity:
+                      description: "The most data in each shard, in memory and on disk together: 1Gi to 256Gi, and at most ten times the memory for keys and values. It can only be increased."
+                      anyOf:
+                        - type: integer
+                        - type: string
+                      x-kubernetes-int-or-string: true
+                      pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
+                      maxLength: 32
+                    storageClassName:
+                      description: The StorageClass of the temporary volume that holds the cold values of each data member, preferably local NVMe. Defaults to storage.storageClassName.
+                      type: string
+                      minLength: 1
+                      maxLength: 253
+                      pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                 engine:
                   description: The engine name that INFO reports.
                   type: string
@@ -297,7 +317,7 @@ spec:
                   type: object
                   properties:
                     size:
-                      description: The volume size of each member. It can only be increased. Volumes that cannot be expanded are replaced.
+                      description: The volume size of each member. It can only be increased. Volumes that cannot be expanded are replaced. With data tiering, the default of 1Gi stands for the size that the capacity requires.
                       anyOf:
                         - type: integer
                         - type: string
@@ -2097,7 +2117,12 @@ spec:
                               pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                               maxLength: 32
                     maxmemoryBytes:
-                      description: The memory for keys and values on each data member, in bytes.
+                      description: The limit on the keys and values of each data member, in bytes. With data tiering, this is the capacity.
+                      type: integer
+                      format: int64
+                      minimum: 0
+                    maxResidentBytes:
+                      description: The part of maxmemoryBytes that can be in memory. Set only with data tiering.
                       type: integer
                       format: int64
                       minimum: 0

@@ -104,9 +104,18 @@ const effective = object(
     snapshotTimeZone: text('The time zone of snapshotSchedule, if one is set.', word),
     engineVersion: text('The Redis version that the cluster is compatible with.', word),
     resources: resources('Requests and limits of data members.'),
-    maxmemoryBytes: integer('The memory for keys and values on each data member, in bytes.', {
-      minimum: 0,
-    }),
+    maxmemoryBytes: integer(
+      'The limit on the keys and values of each data member, in bytes. With data tiering, this is the capacity.',
+      {
+        minimum: 0,
+      },
+    ),
+    maxResidentBytes: integer(
+      'The part of maxmemoryBytes that can be in memory. Set only with data tiering.',
+      {
+        minimum: 0,
+      },
+    ),
     storageSize: text('The size of each volume.', word),
     zoneSpread: choice('The policy for spreading members across zones.', [
       'Required',

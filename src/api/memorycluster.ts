@@ -5,6 +5,7 @@
 import { ENGINE_VERSIONS } from '#base/engine-version.ts';
 import { backupPods } from './backup-pods.ts';
 import { backupLocation } from './backups.ts';
+import { dataTiering } from './data-tiering.ts';
 import { external } from './external.ts';
 import { follow } from './follow/spec.ts';
 import { pointInTimeRecovery, targetFields } from './point-in-time.ts';
@@ -34,6 +35,8 @@ import {
 } from './schema/schema.ts';
 import type { ValueOf } from './schema/schema.ts';
 
+export const DEFAULT_STORAGE_SIZE = '1Gi';
+
 const TIME = '([01][0-9]|2[0-3]):[0-5][0-9]';
 const DAY_TIME = `(mon|tue|wed|thu|fri|sat|sun):${TIME}`;
 
@@ -61,6 +64,7 @@ const memoryDbFields = {
     ),
     '',
   ),
+  dataTiering,
   engine: defaulted(choice('The engine name that INFO reports.', ['redis', 'valkey']), 'redis'),
   engineVersion: defaulted(
     choice(
@@ -216,9 +220,9 @@ const durabilityFields = {
     object('Volumes of data members.', {
       size: defaulted(
         quantity(
-          'The volume size of each member. It can only be increased. Volumes that cannot be expanded are replaced.',
+          'The volume size of each member. It can only be increased. Volumes that cannot be expanded are replaced. With data tiering, the default of 1Gi stands for the size that the capacity requires.',
         ),
-        '1Gi',
+        DEFAULT_STORAGE_SIZE,
       ),
       storageClassName: text(
         'The StorageClass of the volumes. If unset, the default StorageClass is used. A later change applies only to claims that have no volume yet.',

@@ -362,6 +362,7 @@ export const PATHS = {
   archiverEntry: '/holdfast/src/backup/archiver/main.ts',
   replicatorEntry: '/holdfast/src/replicator/main.ts',
   data: '/data',
+  tier: '/tier',
   clientTls: '/tls/client',
   peerTls: '/tls/peer',
   encryption: '/encryption',

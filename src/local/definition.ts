@@ -17,6 +17,7 @@ import { kubernetesFields } from './manifest/kubernetes-fields.ts';
 import { ManifestError, type Manifests } from './manifest/manifest.ts';
 import { invalidValues, manifestProblems } from './manifest/problems.ts';
 import { type MemberInputs, resolveMemberInputs } from './manifest/member-inputs.ts';
+import { localTiering } from './manifest/tiering.ts';
 import { observeAcl } from './manifest/users.ts';
 
 export interface ClusterDefinition extends MemberInputs {
@@ -76,14 +77,17 @@ export function desiredOf(
   kept: Settings | null,
   running: ClusterDefinition | null,
 ): Desired {
-  const { metadata, spec: given, status } = object;
+  const { metadata, status } = object;
+  const { spec: given, refusal: ofTiering } = localTiering(object);
   const acl = observeAcl(objects, given.aclName, kept);
   const users = desiredUsers(acl, kept);
   const refusals: Refusal[] = [];
   const keys = resolveMemberInputs(given, objects, (field, text) => {
     refusals.push({ reason: 'Invalid', message: `${field}: ${text}` });
   });
-  if (refusals.length > 0) {
+  const isUnusable = refusals.length > 0 || (ofTiering !== null && status?.effective === undefined);
+  if (ofTiering !== null) refusals.push(ofTiering);
+  if (isUnusable) {
     const definition = running === null ? null : { ...running, acl, users };
     return { definition, refusals, parameterGroup: status?.parameterGroup };
   }

@@ -5,14 +5,16 @@
 import { fileURLToPath } from 'node:url';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { invariant } from '#base/invariant.ts';
-import { addressUnitEnvironment, maxDataBytesLike } from '#protocol/config/address-unit.ts';
+import { maxDataBytesLike } from '#protocol/config/address-unit.ts';
 import { OPTIONS, type Options } from '#protocol/config/options.ts';
-import { nodeOptions } from '#control/resources/member.ts';
+import { dataEnvironment, nodeOptions } from '#control/resources/member.ts';
 import {
+  capacityBytesOf,
   dataResources,
   logOldSpaceMib,
   logResources,
   planMemory,
+  planTieredMemory,
   smallestStorageBytes,
   PORTABLE_MALLOC,
   v8Options,
@@ -73,8 +75,9 @@ export function memberCommand(
 ): MemberCommand {
   const { name, namespace, spec } = definition;
   const paths = files.member(member.name);
-  const { maxmemoryBytes, oldSpaceMib, resources } = memoryOf(definition, member);
-  const asPod = nodeOptions(
+  const memory = memoryOf(definition, member);
+  // The tier file stays in its default folder.
+  const { tierDir: _, ...asPod } = nodeOptions(
     {
       name,
       namespace,
@@ -90,9 +93,7 @@ export function memberCommand(
       zone: '',
       zoneSpread: 'Disabled',
       claimGeneration: 1,
-      resources,
-      maxmemoryBytes,
-      oldSpaceMib,
+      ...memory,
     },
   );
   const here: Partial<Options> = {
@@ -120,7 +121,7 @@ export function memberCommand(
   return {
     command: process.execPath,
     args: [
-      ...v8Options(member.kind, oldSpaceMib),
+      ...v8Options(member.kind, memory.oldSpaceMib),
       '--import',
       EXIT_WITH_PARENT,
       program,
@@ -130,19 +131,24 @@ export function memberCommand(
       NODE_COMPILE_CACHE: COMPILE_CACHE,
       ...MALLOC,
       ...(isPortable ? PORTABLE_MALLOC : {}),
-      ...(member.kind === 'data' ? addressUnitEnvironment(maxmemoryBytes) : {}),
+      ...(member.kind === 'data' ? dataEnvironment(memory) : {}),
     },
   };
 }
 
-/** Returns the memory available for keys in each data member, in bytes. */
+/** Returns the `maxmemory` of each data member, in bytes. With data tiering, it is the capacity. */
 export function keyMemoryBytes(definition: ClusterDefinition): number {
   return dataMemoryOf(definition).maxmemoryBytes;
 }
 
+/** Returns the resident limit of each data member, in bytes; 0 without data tiering. */
+export function residentMemoryBytes(definition: ClusterDefinition): number {
+  return dataMemoryOf(definition).maxResidentBytes;
+}
+
 /** Returns the memory for the keys of a replay. Only the address unit of the cluster's members limits it. */
 export function replayLimitBytes(definition: ClusterDefinition): number {
-  return maxDataBytesLike(keyMemoryBytes(definition));
+  return maxDataBytesLike(residentMemoryBytes(definition) || keyMemoryBytes(definition));
 }
 
 function memoryOf(definition: ClusterDefinition, member: Member) {
@@ -151,7 +157,7 @@ function memoryOf(definition: ClusterDefinition, member: Member) {
   const resources = logResources(definition.spec);
   invariant(!('refused' in resources), 'the definition was validated');
   const oldSpaceMib = logOldSpaceMib(parseQuantity(resources.limits.memory) ?? 0);
-  return { maxmemoryBytes: data.maxmemoryBytes, oldSpaceMib, resources };
+  return { ...data, oldSpaceMib, resources };
 }
 
 /**
@@ -162,6 +168,11 @@ function dataMemoryOf({ spec }: ClusterDefinition) {
   const resources = dataResources({ ...spec, nodeType: '' }, {});
   invariant(!('refused' in resources), 'the definition was validated');
   const limitBytes = parseQuantity(resources.limits.memory) ?? 0;
-  const { maxmemoryBytes, oldSpaceMib } = planMemory(limitBytes, smallestStorageBytes(spec));
-  return { maxmemoryBytes, oldSpaceMib, resources };
+  const capacityBytes = capacityBytesOf(spec);
+  // Local members have no volumes, so storage.size never lowers an accepted capacity.
+  const { maxmemoryBytes, maxResidentBytes, oldSpaceMib } =
+    capacityBytes === 0
+      ? planMemory(limitBytes, smallestStorageBytes(spec))
+      : planTieredMemory(limitBytes, Infinity, capacityBytes);
+  return { maxmemoryBytes, maxResidentBytes, oldSpaceMib, resources };
 }

@@ -88,8 +88,12 @@ export const CLUSTER_CONDITIONS = {
         'Upgrade the members with `holdfast apply-now` or a newer `image`. The version then applies automatically.',
       ],
       ShrinkRefused: [
-        '`storage.size` is smaller than the size that the existing claims request.',
+        '`storage.size` is smaller than the size that the existing claims request, or the capacity of data tiering was lowered.',
         'Set it to at least the size in the message.',
+      ],
+      CapacityRefused: [
+        'The capacity of data tiering needs more memory or larger volumes, or is out of range.',
+        'Set the fields in the message, or choose another capacity.',
       ],
       AdoptionRefused: [
         '`storage.adoptClusterId` does not match the existing claims.',

@@ -35,6 +35,7 @@ function choices(changes: Partial<MemberChoices> = {}): MemberChoices {
     claimGeneration: 1,
     resources: { requests: { cpu: '100m', memory: '512Mi' }, limits: { memory: '512Mi' } },
     maxmemoryBytes: 192 * 2 ** 20,
+    maxResidentBytes: 0,
     oldSpaceMib: 320,
     ...changes,
   };

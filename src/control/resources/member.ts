@@ -26,6 +26,12 @@ import {
 } from '#api/names.ts';
 import { addressUnitEnvironment } from '#protocol/config/address-unit.ts';
 import type { Options } from '#protocol/config/options.ts';
+import {
+  ephemeralVolume,
+  TIER_VOLUME,
+  type TierVolume,
+  tierVolumeFor,
+} from '#control/tiering/volume.ts';
 import type { Member } from '#control/topology/members.ts';
 import type { ZoneSpread } from '#control/topology/zones.ts';
 import { affinity } from './affinity.ts';
@@ -63,6 +69,8 @@ export interface MemberChoices {
   readonly resources: ContainerResources;
   /** A log member holds no keys and gets the same value as a data member. */
   readonly maxmemoryBytes: number;
+  /** 0 without data tiering. */
+  readonly maxResidentBytes: number;
   readonly oldSpaceMib: number;
 }
 
@@ -72,6 +80,8 @@ export interface MemberInputs {
   readonly zone: string;
   readonly zoneSpread: ZoneSpread;
   readonly claim: string;
+  /** Only on a data member with data tiering. */
+  readonly tierVolume?: TierVolume;
   readonly resources: ContainerResources;
   readonly v8Options: readonly string[];
   readonly arguments: readonly string[];
@@ -89,16 +99,18 @@ export interface MemberInputs {
 export function memberInputs(context: ClusterContext, choices: MemberChoices): MemberInputs {
   const { name, spec } = context;
   const { member, image, zone, zoneSpread, resources, oldSpaceMib } = choices;
+  const isTiered = member.kind === 'data' && choices.maxResidentBytes > 0;
   const servesTls = spec.tlsEnabled && member.kind === 'data';
   return {
     image,
     zone,
     zoneSpread,
     claim: claimName(member.name, choices.claimGeneration),
+    ...(isTiered && { tierVolume: tierVolumeFor(spec, choices.maxmemoryBytes) }),
     resources,
     v8Options: v8Options(member.kind, oldSpaceMib),
     arguments: nodeArguments(nodeOptions(context, choices)),
-    environment: member.kind === 'data' ? addressUnitEnvironment(choices.maxmemoryBytes) : {},
+    environment: member.kind === 'data' ? dataEnvironment(choices) : {},
     clientTlsSecret: servesTls ? spec.tls.secretName || servingSecretName(name) : '',
     encryptionSecret: spec.storage.encryption.secretName,
     port: spec.port,
@@ -109,16 +121,27 @@ export function memberInputs(context: ClusterContext, choices: MemberChoices): M
   };
 }
 
+/** Returns the environment variables that depend on a data member's size. */
+export function dataEnvironment({
+  maxmemoryBytes,
+  maxResidentBytes,
+}: Pick<MemberChoices, 'maxmemoryBytes' | 'maxResidentBytes'>): Readonly<Record<string, string>> {
+  if (maxResidentBytes === 0) return addressUnitEnvironment(maxmemoryBytes);
+  // The tier occupies up to 18 threads, and a log sync must not wait for one.
+  return { ...addressUnitEnvironment(maxResidentBytes), UV_THREADPOOL_SIZE: '24' };
+}
+
 /**
  * Returns the node options that the cluster determines; all others keep their defaults. An option that is added later
  * must be omitted when it has its default value, or an operator upgrade restarts every pod.
  */
 export function nodeOptions(context: ClusterContext, choices: MemberChoices): Partial<Options> {
   const { name, namespace, spec } = context;
-  const { member, zone, zoneSpread, maxmemoryBytes } = choices;
+  const { member, zone, zoneSpread, maxmemoryBytes, maxResidentBytes } = choices;
   const isData = member.kind === 'data';
   const data: Partial<Options> = {
     maxmemory: maxmemoryBytes,
+    ...(maxResidentBytes === 0 ? {} : { maxResidentBytes, tierDir: PATHS.tier }),
     ...(spec.tlsEnabled
       ? { clientTlsDir: PATHS.clientTls, clientAuth: CLIENT_AUTH[spec.tls.clientAuth] }
       : {}),
@@ -217,6 +240,7 @@ function podSpec(context: ClusterContext, member: Member, inputs: MemberInputs):
     containers: [container(inputs, context.spec.ioPath === 'portable')],
     volumes: [
       { name: 'data', persistentVolumeClaim: { claimName: inputs.claim } },
+      ...(inputs.tierVolume === undefined ? [] : [ephemeralVolume(inputs.tierVolume)]),
       secretVolume('peer-tls', peerTlsSecretName(context.name, member.name)),
       ...(inputs.clientTlsSecret === ''
         ? []
@@ -254,6 +278,7 @@ function container(inputs: MemberInputs, isPortable: boolean): object {
     readinessProbe: probe('/readyz', { periodSeconds: 1, failureThreshold: 6 }),
     volumeMounts: [
       mount('data', PATHS.data, false),
+      ...(inputs.tierVolume === undefined ? [] : [mount(TIER_VOLUME, PATHS.tier, false)]),
       mount('peer-tls', PATHS.peerTls, true),
       ...(inputs.clientTlsSecret === '' ? [] : [mount(CLIENT_TLS_VOLUME, PATHS.clientTls, true)]),
       ...(inputs.encryptionSecret === '' ? [] : [mount(ENCRYPTION_VOLUME, PATHS.encryption, true)]),

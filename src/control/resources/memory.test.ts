@@ -72,6 +72,7 @@ test('an unknown node type and too little memory are refused with their reason',
 test('a 512Mi limit gives 192Mi for data, which fits the default volume', () => {
   expect(planMemory(512 * MIB, GIB)).toEqual({
     maxmemoryBytes: 192 * MIB,
+    maxResidentBytes: 0,
     oldSpaceMib: 320,
     storageFits: true,
     wantedMaxmemoryBytes: 192 * MIB,

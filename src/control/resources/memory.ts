@@ -5,6 +5,7 @@
  * - The memory request equals the limit, so a member is not the first to be evicted under memory pressure.
  * - maxmemory plus all overhead stays below the limit.
  * - A volume must hold two snapshots and the log. If it is too small for that, maxmemory is lowered.
+ * - With data tiering, maxmemory is the capacity, and the resident limit takes its place in memory.
  * - More memory or a larger volume never lowers maxmemory, and never makes the same data fill more of it.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
@@ -40,6 +41,8 @@ export const MIN_LOG_MEMORY_BYTES = 128 * MIB;
 export interface NodeType {
   readonly cpu: string;
   readonly memory: string;
+  /** Enables data tiering, like `spec.dataTiering.capacity`. */
+  readonly capacity?: string;
 }
 
 export type NodeTypes = Readonly<Record<string, NodeType>>;
@@ -105,12 +108,15 @@ function checked(
 }
 
 export interface MemoryPlan {
+  /** With data tiering, the capacity. */
   readonly maxmemoryBytes: number;
+  /** The part of maxmemory that can be in memory; 0 without data tiering. */
+  readonly maxResidentBytes: number;
   /** For `--max-old-space-size`. */
   readonly oldSpaceMib: number;
-  /** False if the volume lowered maxmemory below 27 GiB. A larger volume for more than that is optional. */
+  /** False if the volume lowered maxmemory. Without data tiering, a volume for more than 27 GiB is optional. */
   readonly storageFits: boolean;
-  /** The maxmemory that the memory limit allows, and the volume size that it requires. */
+  /** The maxmemory that the memory limit or the capacity allows, and the volume size that it requires. */
   readonly wantedMaxmemoryBytes: number;
   readonly wantedStorageBytes: number;
 }
@@ -137,11 +143,47 @@ export function planMemory(
     wideMaxmemory(Math.min(wideBytes, wholeMib((storageBytes - logBytes) / 3))) ?? narrowBytes;
   return {
     maxmemoryBytes,
+    maxResidentBytes: 0,
     oldSpaceMib: oldSpaceMib(maxmemoryBytes),
     storageFits,
     wantedMaxmemoryBytes,
     wantedStorageBytes: storageBytesFor(wantedMaxmemoryBytes),
   };
+}
+
+/** Like {@link planMemory}, for a data member with data tiering. */
+export function planTieredMemory(
+  memoryLimitBytes: number,
+  storageBytes: number,
+  capacityBytes: number,
+): MemoryPlan {
+  const byStorage = wholeMib((storageBytes - LOG_BUDGET_BYTES) / 3);
+  const maxmemoryBytes = Math.min(capacityBytes, byStorage);
+  const maxResidentBytes = residentBytesFor(memoryLimitBytes, capacityBytes);
+  return {
+    maxmemoryBytes,
+    maxResidentBytes,
+    oldSpaceMib: oldSpaceMib(maxResidentBytes),
+    storageFits: maxmemoryBytes === capacityBytes,
+    wantedMaxmemoryBytes: capacityBytes,
+    wantedStorageBytes: tieredStorageBytes(capacityBytes),
+  };
+}
+
+/** Returns the resident limit of a member with data tiering. Memory beyond the capacity is not used. */
+export function residentBytesFor(memoryLimitBytes: number, capacityBytes: number): number {
+  const bytes = Math.min(wholeMib(maxmemoryFor(memoryLimitBytes)), capacityBytes);
+  return wideMaxmemory(bytes) ?? Math.min(bytes, maxDataBytes(8));
+}
+
+/** Returns the volume size that every voter needs with data tiering. The log must outlast a slow snapshot. */
+export function tieredStorageBytes(capacityBytes: number): number {
+  return 3 * capacityBytes + LOG_BUDGET_BYTES;
+}
+
+/** Returns `spec.dataTiering.capacity` in bytes, rounded down to whole MiB; 0 without data tiering. */
+export function capacityBytesOf({ dataTiering }: Pick<MemoryClusterSpec, 'dataTiering'>): number {
+  return dataTiering === undefined ? 0 : wholeMib(parseQuantity(dataTiering.capacity) ?? 0);
 }
 
 /** Returns the maxmemory with a wider address unit, or null if `availableBytes` do not justify one. */

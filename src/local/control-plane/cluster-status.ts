@@ -21,7 +21,7 @@ import { reshardingProgress, shardStatus } from '#control/status/shards.ts';
 import type { LocalCluster, Observation } from '#local/cluster.ts';
 import type { ClusterDefinition, Desired } from '#local/definition.ts';
 import type { ClusterFiles } from '#local/files.ts';
-import { keyMemoryBytes } from '#local/member-arguments.ts';
+import { keyMemoryBytes, residentMemoryBytes } from '#local/member-arguments.ts';
 import { LOOPBACK } from '#local/ports.ts';
 import { describeLoss } from '#local/recovery.ts';
 import { type ClusterRun, isSteady } from './cluster-run.ts';
@@ -159,6 +159,7 @@ function effective(
     engineVersion: spec.engineVersion,
     resources: 'refused' in resources ? spec.resources : resources,
     maxmemoryBytes: keyMemoryBytes(definition),
+    ...(spec.dataTiering && { maxResidentBytes: residentMemoryBytes(definition) }),
     storageSize: spec.storage.size,
     zoneSpread: 'Disabled',
     durability: spec.durability,

@@ -29,6 +29,7 @@ const KUBERNETES_FIELDS = [
   'paused',
   'suspend',
   'storage.storageClassName',
+  'dataTiering.storageClassName',
   'tls.issuerRef',
   'tls.caOverlapSeconds',
 ] as const;

@@ -61,7 +61,7 @@ export function maxmemoryFor(memoryLimitBytes: number): number {
 }
 
 /** The inverse of {@link maxmemoryFor}. */
-function memoryLimitFor(maxmemoryBytes: number): number {
+export function memoryLimitFor(maxmemoryBytes: number): number {
   const withoutBuffers = maxmemoryBytes / DATA_FRACTION + PROCESS_BYTES;
   return Math.ceil(Math.max(withoutBuffers + BUFFER_BYTES, withoutBuffers / (1 - BUFFER_FRACTION)));
 }

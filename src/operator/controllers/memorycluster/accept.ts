@@ -38,6 +38,7 @@ import { whyStillStandalone } from './resharding/cluster-mode.ts';
 import { decideShards } from './resharding/shard-count.ts';
 import { containerOf, keptEngineVersion } from './rollout/engine-version.ts';
 import { adoptionProblem, claimsOf, clusterIdOf } from './storage/adoption.ts';
+import { evaluateTiering } from './storage/tiering.ts';
 import { classOf, isReplaceable, largestSize, mayHoldData } from './storage/unbound-claims.ts';
 
 export type AcceptedReason = ReasonOf<typeof CLUSTER_CONDITIONS, 'Accepted'>;
@@ -82,21 +83,23 @@ const DEFAULT_RESOURCES: Pick<MemoryClusterSpec, 'resources' | 'nodeType'> = {
 
 /** @param written the parsed spec, with all defaults */
 export function accept(observed: Observed, written: MemoryClusterSpec): DesiredState {
-  const { spec, ...groups } = resolveGroups(observed, written);
+  const { spec: resolved, ...groups } = resolveGroups(observed, written);
   const patch: Patch = {};
   const sets = setsOf(observed);
   const isNew = sets.length === 0 && observed.records.size === 0;
   const effective = isNew ? undefined : observed.previous?.effective;
   const built = { sets, effective };
+  const { spec, ...tiering } = evaluateTiering(observed, sets, resolved, isNew);
   const decision = decideShards(observed, spec, sets);
   // A new cluster keeps adopted volumes as they are, so a storage rejection does not make it wait.
-  const ofVolumes = evaluateStorage(observed, spec, patch);
+  const ofVolumes = evaluateStorage(observed, spec, tiering.isSizeAutomatic, patch);
   const image = spec.image || effective?.image || liveImage(sets) || observed.operator.image;
   const kept = isNew ? null : keptEngineVersion(observed, sets, image, spec.engineVersion);
   if (kept !== null) patch.engineVersion = kept.version;
   const refusals = [
     ...ofVolumes,
     ...groups.refusals,
+    ...(tiering.refusal === null ? [] : [tiering.refusal]),
     ...evaluateShape(decision, spec, patch),
     ...(kept === null ? [] : [{ reason: kept.reason, message: kept.message }]),
     ...evaluateClusterMode(observed, built, spec, patch),
@@ -185,6 +188,7 @@ function bytesOf(quantity: string): number {
 function evaluateStorage(
   observed: Observed,
   spec: MemoryClusterSpec,
+  isSizeAutomatic: boolean,
   patch: Patch,
 ): readonly Refusal[] {
   const refusals: Refusal[] = [];
@@ -199,7 +203,7 @@ function evaluateStorage(
   );
   if (bytesOf(storage.size) < bytesOf(largest)) {
     const message = `storage.size stays ${largest}: volumes cannot shrink to ${storage.size}`;
-    refusals.push({ reason: 'ShrinkRefused', message });
+    if (!isSizeAutomatic) refusals.push({ reason: 'ShrinkRefused', message });
     patch.storage = { ...storage, size: largest };
   }
   return [...refusals, ...evaluateClass(claims, storage.storageClassName)];

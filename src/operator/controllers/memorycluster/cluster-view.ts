@@ -2,12 +2,20 @@
  * Derives the view of a cluster that plan() works from: the desired state, the members and the state of each shard. The
  * view is computed once per plan and read by all planning and status code. Pure.
  */
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { claimGeneration, claimName } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ClusterContext } from '#control/resources/manifest.ts';
-import { logStorageSize, planMemory, smallestStorageBytes } from '#control/resources/memory.ts';
+import {
+  capacityBytesOf,
+  logStorageSize,
+  planMemory,
+  planTieredMemory,
+  smallestStorageBytes,
+  tieredStorageBytes,
+} from '#control/resources/memory.ts';
 import type { MemoryPlan } from '#control/resources/memory.ts';
 import { followingPause } from '#control/topology/following/inputs.ts';
 import type { Member } from '#control/topology/members.ts';
@@ -89,7 +97,7 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   const zones = placeMembers(observed, intent, memberList, claimOfMember);
   const dataLimit = parseQuantity(intent.resources.data.limits.memory) ?? 0;
   const claims = memberList.filter(({ leaving = false }) => !leaving).map(claimOfMember);
-  const memory = memoryFor(observed, dataLimit, smallestStorageBytes(spec), claims);
+  const memory = memoryFor(observed, dataLimit, spec, claims);
   const { maxmemoryBytes } = memory;
   // A shard that is added to an existing cluster starts empty, even if the cluster was restored from a backup.
   const isNew = planned.some(({ slots }) => slots !== null);
@@ -156,13 +164,21 @@ export function reshardingOf(
 function memoryFor(
   observed: Observed,
   limitBytes: number,
-  storageBytes: number,
+  spec: MemoryClusterSpec,
   claims: readonly (KubeObject | undefined)[],
 ): MemoryPlan {
-  const isWide = hasWideUnits(observed);
-  const wanted = planMemory(limitBytes, storageBytes, isWide);
-  if ((observed.previous?.effective?.maxmemoryBytes ?? 0) >= wanted.maxmemoryBytes) return wanted;
-  return planMemory(limitBytes, Math.min(storageBytes, ...claims.flatMap(capacityOf)), isWide);
+  const capacityBytes = capacityBytesOf(spec);
+  const appliedBytes = observed.previous?.effective?.maxmemoryBytes ?? 0;
+  // A rejected volume size never lowers the capacity.
+  const leastBytes = tieredStorageBytes(appliedBytes);
+  const planFor = (bytes: number): MemoryPlan =>
+    capacityBytes === 0
+      ? planMemory(limitBytes, bytes, hasWideUnits(observed))
+      : planTieredMemory(limitBytes, Math.max(bytes, leastBytes), capacityBytes);
+  const storageBytes = smallestStorageBytes(spec);
+  const wanted = planFor(storageBytes);
+  if (appliedBytes >= wanted.maxmemoryBytes) return wanted;
+  return planFor(Math.min(storageBytes, ...claims.flatMap(capacityOf)));
 }
 
 /** Returns the actual capacity of a claim's volume, or an empty list if there is no volume yet. */

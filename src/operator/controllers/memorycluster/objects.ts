@@ -219,6 +219,7 @@ function inputsOf(view: ClusterView, member: Member) {
     claimGeneration: claimGenerations.get(member.name) ?? 1,
     resources,
     maxmemoryBytes: memory.maxmemoryBytes,
+    maxResidentBytes: memory.maxResidentBytes,
     oldSpaceMib: isData
       ? memory.oldSpaceMib
       : logOldSpaceMib(parseQuantity(resources.limits.memory) ?? 0),

@@ -207,16 +207,17 @@ function storage({ view }: Findings): ClusterIntent {
   }
   const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)}Mi`;
   const { storageFits, maxmemoryBytes, wantedMaxmemoryBytes, wantedStorageBytes } = view.memory;
+  const limit = view.memory.maxResidentBytes > 0 ? 'the capacity' : 'the memory limit';
   if (storageFits) {
     const message =
       maxmemoryBytes === wantedMaxmemoryBytes
-        ? 'the volumes are large enough for the memory limit'
+        ? `the volumes are large enough for ${limit}`
         : `the volumes are large enough for a maxmemory of ${mib(maxmemoryBytes)}; ` +
           `volumes of ${mib(wantedStorageBytes)} would raise it to ${mib(wantedMaxmemoryBytes)}`;
     return { type, status: 'True', reason: 'Fits', message };
   }
   const message =
-    `the memory limit requires volumes of ${mib(wantedStorageBytes)}; ` +
+    `${limit} requires volumes of ${mib(wantedStorageBytes)}; ` +
     `maxmemory is capped at ${mib(maxmemoryBytes)} until they are that large ` +
     '(storage.size and, if set, transactionLog.storage.size)';
   return { type, status: 'False', reason: 'TooSmall', message };

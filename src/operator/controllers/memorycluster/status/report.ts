@@ -152,6 +152,7 @@ function effective({
     engineVersion: spec.engineVersion,
     resources: intent.resources.data,
     maxmemoryBytes: memory.maxmemoryBytes,
+    ...(memory.maxResidentBytes > 0 && { maxResidentBytes: memory.maxResidentBytes }),
     storageSize: (holdsVolumes && currentVolumeSizes(view).data) || spec.storage.size,
     zoneSpread: intent.zoneSpread,
     durability: spec.durability,
@@ -159,14 +160,17 @@ function effective({
   };
   // Deferred values are not effective yet. They can therefore be reverted, and a lower memory limit is validated again
   // until its rollout starts.
-  const { image, engineVersion, resources, maxmemoryBytes, durability } = {
+  const { image, engineVersion, resources, maxmemoryBytes, maxResidentBytes, durability } = {
     ...accepted,
     ...view.observed.previous?.effective,
   };
-  if (rollout.held.length === 0) {
-    return holdsResources ? { ...accepted, resources, maxmemoryBytes } : accepted;
-  }
-  return { ...accepted, image, engineVersion, resources, maxmemoryBytes, durability };
+  const size = {
+    resources,
+    maxmemoryBytes,
+    ...(maxResidentBytes !== undefined && { maxResidentBytes }),
+  };
+  if (rollout.held.length === 0) return holdsResources ? { ...accepted, ...size } : accepted;
+  return { ...accepted, image, engineVersion, ...size, durability };
 }
 
 function phaseOf(findings: Findings): NonNullable<MemoryClusterStatus['phase']> {
