@@ -5,7 +5,8 @@
 import { fileURLToPath } from 'node:url';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { invariant } from '#base/invariant.ts';
-import { maxDataBytesLike } from '#protocol/config/address-unit.ts';
+import { limitFields } from '#protocol/backup/fit.ts';
+import type { MemoryLimits } from '#protocol/backup/task.ts';
 import { OPTIONS, type Options } from '#protocol/config/options.ts';
 import { dataEnvironment, nodeOptions } from '#control/resources/member.ts';
 import {
@@ -146,9 +147,9 @@ export function residentMemoryBytes(definition: ClusterDefinition): number {
   return dataMemoryOf(definition).maxResidentBytes;
 }
 
-/** Returns the memory for the keys of a replay. Only the address unit of the cluster's members limits it. */
-export function replayLimitBytes(definition: ClusterDefinition): number {
-  return maxDataBytesLike(residentMemoryBytes(definition) || keyMemoryBytes(definition));
+/** Returns the limits of each data member as the fields of a task. */
+export function memoryLimits(definition: ClusterDefinition): MemoryLimits {
+  return limitFields(dataMemoryOf(definition));
 }
 
 function memoryOf(definition: ClusterDefinition, member: Member) {

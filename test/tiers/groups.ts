@@ -37,7 +37,7 @@ const LOAD_TOLERANT = [
   ...SOURCES_WITH_CLUSTERS,
   ...testsIn('test/aws', 'test/console', 'test/metrics', 'test/released'),
   'test/conformance/{copy,copy-*,follow-*,propagation}.test.ts',
-  'test/crash/{damage,follow-*,full-disk,point-in-time,recovery,standby}.test.ts',
+  'test/crash/{damage,follow-*,full-disk,point-in-time,recovery,standby,tiered-recovery}.test.ts',
   'test/wire/{archiver,bloom,change-feed,replicator}.test.ts',
   'test/wire/{backup,bad-input,bullmq,dramatiq,external,initial-snapshot,queue}.test.ts',
   'test/wire/{search,sentinel,sessions,standalone-programs,streams,test-commands}.test.ts',

@@ -5,15 +5,35 @@
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { ByteReader } from '#base/bytes.ts';
-import { SLOT_COUNT } from '#base/slot.ts';
+import { invariant } from '#base/invariant.ts';
+import { SLOT_COUNT, type SlotRange } from '#base/slot.ts';
 import { blockBytes } from '#storage/data/arena.ts';
 import { SINGLE_HEADER_BYTES } from '#storage/data/json/page-map.ts';
 import { ID_BYTES, PART } from '#storage/data/stream/parts.ts';
 import { estimateTableBytes } from '#storage/data/table-segments.ts';
 import { TABLE_COUNT, tableOf } from '#storage/keyspace/databases.ts';
-import { EXTENDED_TAG, HEADER_BYTES, ROOT_BYTES, TYPE_JSON } from '#storage/keyspace/record.ts';
-import type { RecordHead, RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
+import {
+  ENCODING_TIMED,
+  EXTENDED_TAG,
+  HEADER_BYTES,
+  ROOT_BYTES,
+  TYPE_HASH,
+  TYPE_JSON,
+  TYPE_STREAM,
+  TYPE_STRING,
+  type ValueType,
+} from '#storage/keyspace/record.ts';
+import { MAX_VALUE_BYTES, MIN_VALUE_BYTES } from '#storage/keyspace/tier/cold-records.ts';
+import { STUB_VALUE_BYTES } from '#storage/keyspace/tier/stub.ts';
+import type {
+  RecordHead,
+  RecordPartVisitor,
+  RecordVisitor,
+} from '#storage/keyspace/transfer/record-visitor.ts';
+import { NULL_VISITOR } from './null-visitor.ts';
 
+/** Any root other than 0. */
+const STAGED_LIST = 1;
 const EXPIRY_BYTES = 12;
 const TREE_NODE_BYTES = 1024;
 const LIST_HEADER_BYTES = 16;
@@ -42,79 +62,191 @@ function lengthOf({ start, end }: ByteRange): number {
   return end - start;
 }
 
+/** The estimated bytes of each slot. */
+export interface SlotMemory {
+  readonly loaded: Float64Array;
+  /** The part that stays in memory with data tiering: keys, stubs and the values that cannot spill. */
+  readonly resident: Float64Array;
+}
+
+export function sumOfSlots(bytes: Float64Array, slots: readonly SlotRange[]): number {
+  let sum = 0;
+  for (const [first, last] of slots)
+    for (let slot = first; slot <= last; slot++) sum += bytes[slot];
+  return sum;
+}
+
 export class MemoryEstimate {
   /** Indexed by the table of the keyspace. */
-  readonly #bytes = new Float64Array(TABLE_COUNT);
+  readonly #loadedBytes = new Float64Array(TABLE_COUNT);
+  readonly #residentBytes = new Float64Array(TABLE_COUNT);
   readonly #keys = new Float64Array(TABLE_COUNT);
-  #table = 0;
-  /** The size of the open collection in both forms. A list or stream has no table entries. */
-  #packedBytes = 0;
-  #entryBytes = 0;
-  #entries = 0;
-  #longest = 0;
-  /** A JSON document with one page is one block. With more pages, it is a hash. */
-  #isSinglePage = false;
-  /** The total length of the field names in the previous stream entry. */
-  #nameBytes = 0;
+  /** The value that is being read, and the object that all whole values reuse. */
+  #value = new ValueSize();
+  #whole = this.#value;
+  /** The values that arrive in parts, by the result of `keepOpen`. */
+  readonly #open = new Map<number, ValueSize>();
+  #keptOpen = 0;
 
   /** Returns a visitor that counts each record and passes it to `next`. */
   observe(next: RecordVisitor): RecordVisitor {
     return {
       addString: (head, key, value) => {
-        this.#addKey(head, key, lengthOf(value));
+        this.#begin(head, key, lengthOf(value));
+        this.#count(this.#value);
         return next.addString(head, key, value);
       },
       begin: (head, key, size) => {
-        // The record of an extended type ends with its type number.
-        this.#addKey(head, key, ROOT_BYTES + Number(head.type > EXTENDED_TAG));
-        this.#isSinglePage = head.type === TYPE_JSON && size === 1;
-        this.#packedBytes = this.#entryBytes = this.#entries = this.#longest = this.#nameBytes = 0;
+        this.#begin(head, key, size);
         return next.begin(head, key, size);
       },
       end: () => {
-        this.#bytes[this.#table] += this.#collectionBytes();
+        if (this.#value === this.#whole) this.#count(this.#value);
         next.end();
       },
       addField: (field, value) => {
-        this.#addEntry(lengthOf(field), lengthOf(value), OVERHEAD.packedPair, OVERHEAD.tablePair);
+        this.#value.addPair(lengthOf(field), lengthOf(value));
         return next.addField(field, value);
       },
       addMember: (member) => {
-        this.#addEntry(lengthOf(member), 0, OVERHEAD.packedPair, OVERHEAD.tablePair);
+        this.#value.addPair(lengthOf(member), 0);
         return next.addMember(member);
       },
       addScored: (score, member) => {
-        this.#addEntry(lengthOf(member), 0, OVERHEAD.packedScore, OVERHEAD.tableScore);
-        this.#entryBytes += this.#entries === 1 ? TREE_NODE_BYTES : OVERHEAD.scoreTree;
+        this.#value.addScored(lengthOf(member));
         return next.addScored(score, member);
       },
       addPart: (part) => {
-        this.#packedBytes += this.#streamPartBytes(part);
+        this.#value.addPart(part);
         return next.addPart(part);
       },
       addElement: (element) => {
-        this.#packedBytes ||= LIST_HEADER_BYTES;
-        this.#packedBytes += (lengthOf(element) + OVERHEAD.listElement) / LIST_FILL;
+        this.#value.addElement(lengthOf(element));
         next.addElement(element);
       },
     };
   }
 
-  /** Returns the bytes of each slot. Databases 1 to 15 count as slot 0, because their shard owns all slots. */
-  bySlot(): Float64Array {
-    const slots = new Float64Array(SLOT_COUNT);
-    for (const [table, bytes] of this.#bytes.entries()) {
-      slots[table < SLOT_COUNT ? table : 0] += bytes + estimateTableBytes(this.#keys[table]);
-    }
-    return slots;
+  /** Returns a visitor that counts the records of snapshot files. A large value counts after its last part. */
+  snapshotVisitor(): RecordPartVisitor {
+    const openValue = (number: number): ValueSize => {
+      const value = this.#open.get(number);
+      invariant(value !== undefined, 'a part belongs to an open value');
+      return value;
+    };
+    const visitor = this.observe(NULL_VISITOR);
+    return {
+      ...visitor,
+      beginString: (head, key, length) => visitor.begin(head, key, length),
+      writeString() {},
+      keepOpen: () => {
+        this.#open.set(++this.#keptOpen, this.#value);
+        this.#whole = new ValueSize();
+        return this.#keptOpen;
+      },
+      resume: (number) => {
+        this.#value = openValue(number);
+      },
+      complete: (number) => {
+        this.#count(openValue(number));
+        this.#open.delete(number);
+      },
+      beginStagedList: () => STAGED_LIST,
+      addToStagedList: (root, element) => {
+        visitor.addElement(element);
+        return root;
+      },
+      appendStagedList() {},
+    };
   }
 
-  #addKey({ expiresAtMs }: RecordHead, key: ByteRange, valueBytes: number): void {
-    this.#table = tableOf(key.bytes, key.start, key.end);
-    this.#keys[this.#table]++;
-    this.#bytes[this.#table] +=
-      blockBytes(HEADER_BYTES + lengthOf(key) + valueBytes) +
-      (expiresAtMs === 0 ? 0 : EXPIRY_BYTES);
+  /** Databases 1 to 15 count as slot 0, because their shard owns all slots. */
+  bySlot(): SlotMemory {
+    const loaded = new Float64Array(SLOT_COUNT);
+    const resident = new Float64Array(SLOT_COUNT);
+    for (let table = 0; table < TABLE_COUNT; table++) {
+      const slot = table < SLOT_COUNT ? table : 0;
+      const indexBytes = estimateTableBytes(this.#keys[table]);
+      loaded[slot] += this.#loadedBytes[table] + indexBytes;
+      resident[slot] += this.#residentBytes[table] + indexBytes;
+    }
+    return { loaded, resident };
+  }
+
+  #begin(head: RecordHead, key: ByteRange, size: number): void {
+    this.#value = this.#whole;
+    this.#value.begin(head, key, size);
+  }
+
+  #count(value: ValueSize): void {
+    const { table, expiryBytes, loadedBytes } = value;
+    this.#keys[table]++;
+    this.#loadedBytes[table] += loadedBytes + expiryBytes;
+    this.#residentBytes[table] += (value.maySpill ? value.stubBytes : loadedBytes) + expiryBytes;
+  }
+}
+
+/** Adds up the size of one key and its value. */
+class ValueSize {
+  table = 0;
+  expiryBytes = 0;
+  #type: ValueType = TYPE_STRING;
+  #hasFieldExpiry = false;
+  #keyBytes = 0;
+  /** The length of a string, or the number of elements. */
+  #size = 0;
+  /** The size of a collection in both forms. A list or stream has no table entries. */
+  #packedBytes = 0;
+  #entryBytes = 0;
+  #entries = 0;
+  #longest = 0;
+  /** The total length of the field names in the previous stream entry. */
+  #nameBytes = 0;
+
+  begin({ type, encoding, expiresAtMs }: RecordHead, key: ByteRange, size: number): void {
+    this.table = tableOf(key.bytes, key.start, key.end);
+    this.expiryBytes = expiresAtMs === 0 ? 0 : EXPIRY_BYTES;
+    this.#type = type;
+    this.#hasFieldExpiry = type === TYPE_HASH && (encoding & ENCODING_TIMED) !== 0;
+    this.#keyBytes = HEADER_BYTES + lengthOf(key);
+    this.#size = size;
+    this.#packedBytes = this.#entryBytes = this.#entries = this.#longest = this.#nameBytes = 0;
+  }
+
+  addPair(name: number, value: number): void {
+    this.#addEntry(name, value, OVERHEAD.packedPair, OVERHEAD.tablePair);
+  }
+
+  addScored(member: number): void {
+    this.#addEntry(member, 0, OVERHEAD.packedScore, OVERHEAD.tableScore);
+    this.#entryBytes += this.#entries === 1 ? TREE_NODE_BYTES : OVERHEAD.scoreTree;
+  }
+
+  addPart(part: ByteRange): void {
+    this.#packedBytes += this.#streamPartBytes(part);
+  }
+
+  addElement(length: number): void {
+    this.#packedBytes ||= LIST_HEADER_BYTES;
+    this.#packedBytes += (length + OVERHEAD.listElement) / LIST_FILL;
+  }
+
+  get loadedBytes(): number {
+    if (this.#type === TYPE_STRING) return blockBytes(this.#keyBytes + this.#size);
+    // The record of an extended type ends with its type number.
+    const recordBytes = this.#keyBytes + ROOT_BYTES + Number(this.#type > EXTENDED_TAG);
+    return blockBytes(recordBytes) + this.#collectionBytes();
+  }
+
+  get stubBytes(): number {
+    return blockBytes(this.#keyBytes + STUB_VALUE_BYTES);
+  }
+
+  /** Follows `ColdRecords.isEligible`. */
+  get maySpill(): boolean {
+    if (this.#type === TYPE_STREAM || this.#hasFieldExpiry) return false;
+    const bytes = this.#type === TYPE_STRING ? this.#size : this.#collectionBytes();
+    return bytes >= MIN_VALUE_BYTES && bytes <= MAX_VALUE_BYTES;
   }
 
   #addEntry(name: number, value: number, packedOverhead: number, tableOverhead: number): void {
@@ -125,7 +257,9 @@ export class MemoryEstimate {
   }
 
   #collectionBytes(): number {
-    if (this.#isSinglePage) return blockBytes(SINGLE_HEADER_BYTES + this.#longest);
+    // A JSON document with one page is one block. With more pages, it is a hash.
+    if (this.#type === TYPE_JSON && this.#size === 1)
+      return blockBytes(SINGLE_HEADER_BYTES + this.#longest);
     const bytes = PACKED.headerBytes + Math.ceil(this.#packedBytes);
     if (bytes <= PACKED.bytes && this.#entries <= PACKED.elements && this.#longest <= PACKED.length)
       return blockBytes(bytes);

@@ -8,7 +8,10 @@ import { TABLE_COUNT } from '#storage/keyspace/databases.ts';
 import type { LibraryMap } from '#storage/keyspace/libraries.ts';
 import { newestCatalog } from '#storage/keyspace/index-catalog.ts';
 import { mergeScripts } from '#storage/keyspace/stored-scripts.ts';
-import type { RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
+import type {
+  RecordPartVisitor,
+  RecordVisitor,
+} from '#storage/keyspace/transfer/record-visitor.ts';
 import { FileWriter } from '#storage/snapshot/file-writer.ts';
 import {
   INITIAL_SNAPSHOT_INDEX,
@@ -81,10 +84,17 @@ export class Resharder {
     this.#owners.fill(0, SLOT_COUNT);
   }
 
-  /** Returns a reader that copies one backup part to the new shards and adds `laterMs` to every expiry time. */
-  reader(laterMs = 0): SnapshotReader {
+  /**
+   * Returns a reader that copies one backup part to the new shards and adds `laterMs` to every expiry time.
+   * @param visitor also receives the records.
+   */
+  reader(laterMs = 0, visitor: RecordPartVisitor | null = null): SnapshotReader {
     const copier = new OpCopier(this.#fileOf);
-    return new SnapshotReader(null, null, laterMs === 0 ? copier : new OpShifter(copier, laterMs));
+    return new SnapshotReader(
+      null,
+      visitor,
+      laterMs === 0 ? copier : new OpShifter(copier, laterMs),
+    );
   }
 
   /** Returns a visitor for the records of a source that is not a snapshot file. */

@@ -23,6 +23,8 @@ export type BackupJobErrorCode =
   | 'NoFlush'
   /** A replay cannot write to the location of its result. */
   | 'NotWritable'
+  /** The tier file of a replay cannot be created, read or written. */
+  | 'TierFailed'
   /** A member is not the one that the task describes, so the task is obsolete. */
   | 'WrongMember';
 

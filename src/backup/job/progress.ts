@@ -22,9 +22,23 @@ export class Progress {
 
   done(bytes: number): void {
     this.#doneBytes += bytes;
+    this.#report();
+  }
+
+  /** Shows that a long phase without transfers is advancing. The operator stops a job that stays silent. */
+  scanned(scannedBytes: number): void {
+    this.#report({ scannedBytes });
+  }
+
+  #report(more?: { readonly scannedBytes: number }): void {
     const nowMs = performance.now();
     if (nowMs - this.#reportedMs < PAUSE_MS) return;
     this.#reportedMs = nowMs;
-    this.#emit({ type: 'progress', doneBytes: this.#doneBytes, totalBytes: this.#totalBytes });
+    this.#emit({
+      type: 'progress',
+      doneBytes: this.#doneBytes,
+      totalBytes: this.#totalBytes,
+      ...more,
+    });
   }
 }

@@ -1,7 +1,13 @@
-/** Compares the memory that a restore estimates for an RDB file with that of the loaded keyspace. */
+/** Compares the memory that a restore estimates for a file with that of the loaded keyspace. */
 import { expect, test } from 'vitest';
 import { planImport } from '#backup/convert/rdb/import.ts';
 import { exportRdb, loadRdb } from '#backup/convert/testing/rdb-file.ts';
+import { MemoryEstimate, sumOfSlots } from '#backup/convert/memory-estimate.ts';
+import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { Keyspace } from '#storage/keyspace/keyspace.ts';
+import { MemoryTierFile } from '#storage/keyspace/testing/memory-file.ts';
+import { SnapshotReader } from '#storage/snapshot/reader.ts';
+import { fileOf, HEAD } from '#storage/snapshot/testing/file.ts';
 import { TestHost } from '#node/session/testing/host.ts';
 
 const COMMANDS: Record<string, (key: string, value: string, at: number) => string> = {
@@ -35,9 +41,42 @@ test.each(Object.keys(COMMANDS))('the estimate for %s is near the loaded size', 
     }
     const file = await exportRdb(host.keyspace, 11);
     const options = { databases: 1, nowMs: 1, shifts: false };
-    const { slotMemoryBytes } = await planImport([() => ReadableStream.from([file])], options);
-    const estimated = slotMemoryBytes.reduce((sum, bytes) => sum + bytes);
+    const { slotMemory } = await planImport([() => ReadableStream.from([file])], options);
+    const estimated = slotMemory.loaded.reduce((sum, bytes) => sum + bytes);
     const ratio = estimated / loadRdb(file).driver.keyspace.memoryBytes;
     expect.soft(Math.abs(ratio - 1), `${elements} elements of ${length} bytes`).toBeLessThan(0.2);
   }
+});
+
+const times = (count: number, act: (at: number) => unknown): void => {
+  for (let at = 0; at < count; at++) act(at);
+};
+const VALUE = 'x'.repeat(500);
+
+test.each<[string, (keys: Driver) => void]>([
+  ['short strings', (keys) => times(5000, (at) => keys.set(`{t}${at}`, VALUE.slice(400)))],
+  ['strings', (keys) => times(5000, (at) => keys.set(`{t}${at}`, VALUE))],
+  ['long strings', (keys) => times(4, (at) => keys.set(`{t}${at}`, VALUE.repeat(1000 * (at + 1))))],
+  ['hashes', (keys) => times(5000, (at) => keys.hashSet(`{t}${at}`, 'f', VALUE))],
+  [
+    'hashes with field expiry',
+    (keys) => times(5000, (at) => keys.hashSetUntil(`{t}${at % 50}`, `${at}`, 1e15, VALUE)),
+  ],
+  ['long lists', (keys) => times(20_000, (at) => keys.push(`{t}${at % 2}`, false, VALUE))],
+  ['large sets', (keys) => times(200_000, (at) => keys.setAdd(`{t}${at % 2}`, `m${at}`))],
+])('the resident estimate for a backup of %s is near the memory of a tier', (_, fill) => {
+  const source = new Driver('primary');
+  fill(source);
+  const file = fileOf(source.keyspace, { ...HEAD, formatLevel: 3 });
+  const estimate = new MemoryEstimate();
+  new SnapshotReader(null, estimate.snapshotVisitor()).push(file);
+  // With this limit, the loader spills every value that can spill.
+  const tier = { file: new MemoryTierFile(4 << 20, 64), residentBytes: 2 };
+  const keyspace = new Keyspace({ hashSeed: [1, 2], tier });
+  keyspace.role = 'replica';
+  keyspace.recording = false;
+  new SnapshotReader(keyspace).push(file);
+  const { resident, loaded } = estimate.bySlot();
+  expect(Math.abs(sumOfSlots(resident, [[0, 16_383]]) / keyspace.hotBytes - 1)).toBeLessThan(0.2);
+  expect(Math.abs(sumOfSlots(loaded, [[0, 16_383]]) / keyspace.memoryBytes - 1)).toBeLessThan(0.2);
 });

@@ -3,10 +3,11 @@
  * new shards. The caller can then refuse early a source that does not fit the new cluster.
  */
 import type { SlotRange } from '#base/slot.ts';
-import { memoryFor } from '#protocol/backup/fit.ts';
+import { indexMemoryFor, memoryFor } from '#protocol/backup/fit.ts';
 import { PROCESS_UNIT } from '#storage/process-unit.ts';
 import { cutAtMs, type Manifest, type Part, totalsOf } from '#protocol/backup/manifest.ts';
 import type { RestoreTask } from '#protocol/backup/task.ts';
+import { sumOfSlots } from '#backup/convert/memory-estimate.ts';
 import { AofError } from '#backup/convert/rdb/aof-error.ts';
 import { findSharedKey } from '#backup/convert/rdb/duplicate-keys.ts';
 import {
@@ -22,6 +23,7 @@ import type { Store } from '#backup/store/store.ts';
 import { DATABASE_COUNT } from '#storage/keyspace/databases.ts';
 import { newestCatalog } from '#storage/keyspace/index-catalog.ts';
 import { bytesOf, MAX_LIBRARY_BYTES } from '#storage/keyspace/libraries.ts';
+import type { RecordPartVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
 import { Catalog } from '#engine/search/catalog/catalog.ts';
 import { SnapshotCorruptError, type SnapshotHead } from '#storage/snapshot/format.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
@@ -51,7 +53,13 @@ export interface Content {
   readonly leftOut: readonly string[];
   /** Estimates the memory in bytes for the keys of these slots, with their share of the indexes. */
   memoryFor(slots: readonly SlotRange[]): number;
-  streamInto(into: Resharder, after: After): Promise<void>;
+  /**
+   * Estimates the part of that memory that cannot move to a tier. For a backup it covers only the indexes, because the
+   * sizes of the values are unknown until they are read.
+   */
+  residentFor(slots: readonly SlotRange[]): number;
+  /** @param visitor receives the records that {@link residentFor} does not cover. */
+  streamInto(into: Resharder, after: After, visitor?: RecordPartVisitor): Promise<void>;
 }
 
 /** The fields of a restore task that describe its source. */
@@ -90,9 +98,11 @@ async function openParts(
     furtherKeys: manifest.furtherKeys,
     leftOut: [],
     memoryFor: (slots) => memoryFor(manifest, slots, PROCESS_UNIT),
-    streamInto: async (into, after) => {
+    residentFor: (slots) => indexMemoryFor(manifest, slots),
+    streamInto: async (into, after, visitor) => {
       for (const part of manifest.parts) {
-        await readPart(store, part, into.reader(laterMs(part)).onlySlots(part.slots), after);
+        const reader = into.reader(laterMs(part), visitor).onlySlots(part.slots);
+        await readPart(store, part, reader, after);
       }
     },
   };
@@ -178,10 +188,8 @@ export async function openRdb(
         names.length > 1 ? `${names[at]}: ${what}` : what,
       ),
     ),
-    memoryFor: (slots) =>
-      slots
-        .flatMap(([first, last]) => [...plan.slotMemoryBytes.subarray(first, last + 1)])
-        .reduce((sum, bytes) => sum + bytes, libraryBytes),
+    memoryFor: (slots) => libraryBytes + sumOfSlots(plan.slotMemory.loaded, slots),
+    residentFor: (slots) => libraryBytes + sumOfSlots(plan.slotMemory.resident, slots),
     streamInto: async (into, after) => {
       const reader = into.reader();
       try {

@@ -13,7 +13,7 @@ import { folderAt, lastReport, makeBackup } from './testing/made-backup.ts';
 
 const MAXMEMORY_BYTES = 192 << 20;
 
-function restoreInto(path: string, object: string, maxmemoryBytes: number) {
+function restoreInto(path: string, object: string, maxmemoryBytes: number, maxResidentBytes = 0) {
   // The shard has no members, so these files are read but never used.
   for (const name of ['tls.crt', 'tls.key', 'ca.crt']) writeFileSync(join(path, name), '');
   const shards = [{ name: '0001', slots: [[0, 16383]], members: [] }] as const;
@@ -24,6 +24,7 @@ function restoreInto(path: string, object: string, maxmemoryBytes: number) {
     cluster: { name: 'shop', namespace: 'app', clusterId: 'new', shards, tlsDir: path },
     clusterMode: true,
     maxmemoryBytes,
+    maxResidentBytes,
     expiry: 'keep',
     nowMs: Date.now(),
   });
@@ -142,3 +143,37 @@ test.each([
   });
   expect(report).toMatchObject(end);
 });
+
+const ABOVE_RESIDENT = { code: 'DoesNotFit', message: expect.stringContaining('resident limit') };
+
+test.each([
+  [1000, {}, { type: 'restored' }],
+  [120, {}, ABOVE_RESIDENT],
+  [1000, { searchIndexBytes: 50_000 }, ABOVE_RESIDENT],
+  [1000, { memoryBytes: 2 ** 30 }, { message: expect.stringContaining('dataTiering.capacity') }],
+])(
+  'with data tiering, values of %i bytes and parts with %o end as %o',
+  async (bytes, more, end) => {
+    const path = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));
+    onTestFinished(() => rmSync(path, { recursive: true }));
+    const { object, manifest } = makeBackup(path, 'monday', 1000, undefined, bytes);
+    const parts = manifest.parts.map((part) => ({ ...part, ...more }));
+    writeFileSync(join(path, object), encodeManifest({ ...manifest, parts }));
+    expect(await restoreInto(path, object, 2_000_000, 200_000)).toMatchObject(end);
+  },
+);
+
+test.each([
+  [30_000, { type: 'restored' }],
+  [70_000, ABOVE_RESIDENT],
+])(
+  'with data tiering, an RDB file whose only set has %i members ends as %o',
+  async (members, end) => {
+    const path = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));
+    onTestFinished(() => rmSync(path, { recursive: true }));
+    const file = new RdbFile().bytes(2, 1).op('a'.charCodeAt(0), members);
+    for (let at = 0; at < members; at++) file.string(`m${at}`);
+    writeFileSync(join(path, 'dump.rdb'), file.end());
+    expect(await restoreInto(path, 'dump.rdb', 5_000_000, 500_000)).toMatchObject(end);
+  },
+);

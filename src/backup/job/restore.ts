@@ -5,22 +5,28 @@
 import type {
   CheckTask,
   InitialSnapshotResult,
+  MemoryLimits,
   RestoreTask,
   ShardAccess,
 } from '#protocol/backup/task.ts';
 import { findLaterGlobal } from '#backup/convert/library-globals.ts';
+import { MemoryEstimate, sumOfSlots } from '#backup/convert/memory-estimate.ts';
 import { type NewShard, Resharder } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
 import { latin1 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { loadableBytes } from '#protocol/config/budget.ts';
 import { fitsBackfill } from '#storage/keyspace/index-catalog.ts';
+import type { RecordPartVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
 import { isAtLeast } from '#base/engine-version.ts';
 import { BackupJobError } from './errors.ts';
 import { clientsOf } from './members.ts';
 import { Progress, type Reporter } from './progress.ts';
 import { type Content, openContent } from './restore-source.ts';
 import { SnapshotDelivery } from './snapshot-delivery.ts';
+
+/** A check of the resident limit visits every slot, so it runs only after this many bytes of the source. */
+const RESIDENT_CHECK_BYTES = 16 << 20;
 
 /** Rejects if the source is damaged or unsupported, or if it does not fit the new cluster. */
 export async function checkRestore(task: CheckTask, store: Store, emit: Reporter): Promise<void> {
@@ -38,12 +44,12 @@ export async function restore(task: RestoreTask, store: Store, emit: Reporter): 
 
 /** Builds and uploads the initial snapshots. An error that `progress` throws cancels the upload. */
 export async function uploadContent(
-  task: Pick<RestoreTask, 'cluster' | 'clusterMode' | 'maxmemoryBytes'>,
+  task: Pick<RestoreTask, 'cluster' | 'clusterMode'> & MemoryLimits,
   content: Content,
   progress: Progress,
   headOf?: (shard: ShardAccess) => NewShard['head'],
 ): Promise<InitialSnapshotResult[]> {
-  const { cluster, maxmemoryBytes } = task;
+  const { cluster } = task;
   refuseUnfit(task, cluster.shards, content);
   const deliveries = cluster.shards.map((shard) => {
     return new SnapshotDelivery(shard, clientsOf(cluster, shard));
@@ -62,15 +68,19 @@ export async function uploadContent(
     const memoryPerByte = memoryPerSnapshotByte(content);
     const sendAll = async (all: boolean): Promise<void> => {
       for (const { shard, totalBytes } of deliveries) {
-        checkFit(content, shard.name, totalBytes * memoryPerByte, maxmemoryBytes);
+        checkFit(content, shard.name, totalBytes * memoryPerByte, task);
       }
       await Promise.all(deliveries.map((delivery) => delivery.send(all)));
     };
     progress.expect(content.totalBytes);
-    await content.streamInto(reshape, async (bytes) => {
+    const resident = residentCounter(task, cluster.shards, content);
+    const after = async (bytes: number): Promise<void> => {
+      resident?.checkAfter(bytes);
       await sendAll(false);
       progress.done(bytes);
-    });
+    };
+    await content.streamInto(reshape, after, resident?.visitor);
+    resident?.checkAfter(Infinity);
     const results = reshape.finish();
     await sendAll(true);
     await Promise.all(deliveries.map((delivery, i) => delivery.finish(results[i].digest)));
@@ -82,18 +92,49 @@ export async function uploadContent(
 
 /** Rejects a backup that cannot fit the new cluster, before any data is transferred. */
 export function refuseUnfit(
-  { clusterMode, maxmemoryBytes }: Pick<CheckTask, 'clusterMode' | 'maxmemoryBytes'>,
+  task: Pick<CheckTask, 'clusterMode'> & MemoryLimits,
   shards: CheckTask['shards'],
   content: Content,
 ): void {
   const { furtherKeys } = content;
-  if (clusterMode && furtherKeys > 0) {
+  if (task.clusterMode && furtherKeys > 0) {
     const what = `${furtherKeys} keys are in databases 1 to 15, which require a cluster with clusterMode: false`;
     throw new BackupJobError('DoesNotFit', what);
   }
   for (const { name, slots } of shards) {
-    checkFit(content, name, content.memoryFor(slots), maxmemoryBytes);
+    checkFit(content, name, content.memoryFor(slots), task);
+    checkResident(content, name, content.residentFor(slots), task);
   }
+}
+
+interface ResidentCounter {
+  readonly visitor: RecordPartVisitor;
+  /** Throws `DoesNotFit` if a shard exceeds the resident limit. */
+  checkAfter(sourceBytes: number): void;
+}
+
+/** Counts the data of a backup that stays in memory. Returns null without data tiering, and for RDB files. */
+function residentCounter(
+  limits: MemoryLimits,
+  shards: CheckTask['shards'],
+  content: Content,
+): ResidentCounter | null {
+  if (!limits.maxResidentBytes || content.kind === 'rdb') return null;
+  const estimate = new MemoryEstimate();
+  let uncheckedBytes = 0;
+  return {
+    visitor: estimate.snapshotVisitor(),
+    checkAfter(sourceBytes) {
+      uncheckedBytes += sourceBytes;
+      if (uncheckedBytes < RESIDENT_CHECK_BYTES) return;
+      uncheckedBytes = 0;
+      const { resident } = estimate.bySlot();
+      for (const { name, slots } of shards) {
+        const bytes = content.residentFor(slots) + sumOfSlots(resident, slots);
+        checkResident(content, name, bytes, limits);
+      }
+    },
+  };
 }
 
 /** Rejects a function library that cannot run below engine version 7.3. */
@@ -119,19 +160,41 @@ function memoryPerSnapshotByte(content: Content): number {
 }
 
 /** A member accepts the write that crosses `maxmemory`, so the backup of a full shard is a little larger than that. */
-function fits({ kind, hasIndexes }: Content, bytes: number, maxmemoryBytes: number): boolean {
+function fits({ kind, hasIndexes }: Content, bytes: number, limits: MemoryLimits): boolean {
+  const { maxmemoryBytes, maxResidentBytes } = limits;
   if (kind === 'rdb') return bytes <= maxmemoryBytes;
+  // The overshoot follows the resident limit, and a backfill needs only resident memory.
+  if (maxResidentBytes)
+    return bytes - maxmemoryBytes <= loadableBytes(maxResidentBytes) - maxResidentBytes;
   return (
     bytes <= loadableBytes(maxmemoryBytes) && (!hasIndexes || fitsBackfill(bytes, maxmemoryBytes))
   );
 }
 
-function checkFit(content: Content, shard: string, bytes: number, maxmemoryBytes: number): void {
-  if (fits(content, bytes, maxmemoryBytes)) return;
+function checkFit(content: Content, shard: string, bytes: number, limits: MemoryLimits): void {
+  if (fits(content, bytes, limits)) return;
+  const size = mebibytes(limits.maxmemoryBytes);
   const data = content.hasIndexes ? 'keys and search indexes' : 'keys';
+  const what = limits.maxResidentBytes
+    ? `shard ${shard} would hold about ${mebibytes(bytes)}, and its members have a capacity of ` +
+      `${size} for ${data}: more shards or a larger spec.dataTiering.capacity are needed`
+    : `shard ${shard} would take about ${mebibytes(bytes)} of memory, and its members have ` +
+      `${size} for ${data}: more shards or more memory are needed`;
+  throw new BackupJobError('DoesNotFit', what);
+}
+
+function checkResident(
+  { hasIndexes }: Content,
+  shard: string,
+  bytes: number,
+  { maxResidentBytes }: MemoryLimits,
+): void {
+  if (!maxResidentBytes || bytes <= maxResidentBytes) return;
+  const data = hasIndexes ? 'keys, search indexes' : 'keys';
   const what =
-    `shard ${shard} would take about ${mebibytes(bytes)} of memory, and its members have ` +
-    `${mebibytes(maxmemoryBytes)} for ${data}: more shards or more memory are needed`;
+    `shard ${shard} needs at least ${mebibytes(bytes)} of memory for ${data} and values that cannot move to disk ` +
+    '(streams, hashes with field expiry, and values below 128 bytes or above 1 MiB), and its members have a ' +
+    `resident limit of ${mebibytes(maxResidentBytes)}: more shards or more memory are needed`;
   throw new BackupJobError('DoesNotFit', what);
 }
 

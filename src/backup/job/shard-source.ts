@@ -6,6 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeClient } from '#clients/admin/client.ts';
 import { NodeClientError } from '#clients/admin/errors.ts';
 import type { MemberStatus, SnapshotFile } from '#protocol/admin/wire.ts';
+import type { PartMemory } from '#protocol/backup/manifest.ts';
+import { ADDRESS_UNITS } from '#protocol/config/address-unit.ts';
 import type { ShardAccess } from '#protocol/backup/task.ts';
 import { ByteReader } from '#base/bytes.ts';
 import { parseSlotRange, type SlotRange } from '#base/slot.ts';
@@ -35,8 +37,8 @@ export interface SourceState {
   readonly slots: readonly SlotRange[];
   /** True if a slot migration from or to the shard is running or requested. */
   readonly isMigrating: boolean;
-  /** Memory usage of the shard's content. */
-  readonly memoryBytes: number;
+  /** The memory usage of the shard's content, from the member that reports the most. */
+  readonly memory: PartMemory;
 }
 
 interface Seen {
@@ -54,6 +56,17 @@ function primaryOf(seen: readonly Seen[]): Seen | undefined {
     .filter(({ status }) => status.role === 'primary')
     .toSorted((one, other) => other.status.term - one.status.term)
     .at(0);
+}
+
+function memoryOf(statuses: readonly MemberStatus[]): PartMemory {
+  const largest = statuses.toSorted((one, other) => other.memoryBytes - one.memoryBytes).at(0);
+  const { memoryBytes = 0, searchIndexBytes = 0 } = largest ?? {};
+  const addressUnit = ADDRESS_UNITS.find((unit) => unit === largest?.addressUnit);
+  return {
+    memoryBytes,
+    ...(searchIndexBytes > 0 && { searchIndexBytes }),
+    ...(addressUnit !== undefined && { addressUnit }),
+  };
 }
 
 export class ShardSource {
@@ -85,7 +98,7 @@ export class ShardSource {
       slots: joined((best?.slots ?? []).map(parseSlotRange)),
       isMigrating:
         moves !== null && (moves.moving !== null || moves.importing > 0 || moves.slotsToGo > 0),
-      memoryBytes: Math.max(0, ...statuses.map(({ memoryBytes }) => memoryBytes)),
+      memory: memoryOf(statuses),
     };
   }
 

@@ -35,13 +35,14 @@ export async function transferShard(
   progress: Progress,
 ): Promise<Transferred> {
   for (let attempt = 1; ; attempt++) {
-    const mayRun = attempt === 1 && (await source.observe()).memoryBytes >= MIN_STREAMED_BYTES;
+    const mayRun =
+      attempt === 1 && (await source.observe()).memory.memoryBytes >= MIN_STREAMED_BYTES;
     const file = await source.find(cut, mayRun);
-    const { memoryBytes } = await source.observe();
+    const { memory } = await source.observe();
     const transfer = new SnapshotTransfer(source, file, progress);
     try {
-      const content = await transfer.run(store, object, memoryBytes);
-      const part = { shard: source.name, object, ...content, memoryBytes };
+      const content = await transfer.run(store, object, memory.memoryBytes);
+      const part = { shard: source.name, object, ...content, ...memory };
       return { statistics: transfer.statistics, part };
     } catch (error) {
       transfer.undoProgress();

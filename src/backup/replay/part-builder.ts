@@ -1,6 +1,6 @@
 /** Builds the part of one shard: loads its base, replays its ranges and stores the keyspace. */
 import { scanRanges } from '#backup/archive/listing.ts';
-import type { Part } from '#protocol/backup/manifest.ts';
+import type { Part, PartMemory } from '#protocol/backup/manifest.ts';
 import type { SnapshotStatistics } from '#backup/convert/statistics.ts';
 import type { Progress } from '#backup/job/progress.ts';
 import { readPart } from '#backup/job/stored-backups.ts';
@@ -9,6 +9,7 @@ import { FrameCursor } from '#storage/feed/frames.ts';
 import { countTransientBytes } from '#service/gc/collect.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { Catalog } from '#engine/search/catalog/catalog.ts';
+import { PROCESS_UNIT } from '#storage/process-unit.ts';
 import type { SnapshotHead } from '#storage/snapshot/format.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import type { PlannedShard } from './cuts.ts';
@@ -67,15 +68,17 @@ export class PartBuilder {
     const replayer = new ShardReplayer(this.#shard, keyspace);
     await this.#replayRanges(replayer);
     replayer.finish();
-    this.#memory.reclaim();
+    this.#memory.freeze();
     const head = this.#head(replayer.formatLevel);
-    const { statistics, ...written } = await writePart(store, object, keyspace, head);
+    const { statistics, ...written } = await writePart(store, object, keyspace, head, (bytes) =>
+      this.#progress.scanned(bytes),
+    );
     const { shard, index, term, shardTimeMs } = head;
     const slots = suppliedSlots(this.#shard.assignment);
-    const memoryBytes = estimateMemory();
+    const memory = estimateMemory();
     return {
       statistics,
-      part: { shard, slots, object, ...written, index, term, shardTimeMs, memoryBytes },
+      part: { shard, slots, object, ...written, index, term, shardTimeMs, ...memory },
     };
   }
 
@@ -89,7 +92,7 @@ export class PartBuilder {
       part,
       new SnapshotReader(this.#memory.keyspace),
       (bytes) => {
-        this.#memory.check(name);
+        this.#memory.afterLoading(name);
         return Promise.resolve(this.#progress.done(bytes));
       },
     );
@@ -104,9 +107,7 @@ export class PartBuilder {
       for (const frame = new FrameCursor(entries); frame.next() && frame.index <= lastIndex; ) {
         if (frame.index <= baseIndex) continue;
         replayer.apply(frame);
-        // A small entry, such as a COPY, can need much memory.
-        if (this.#memory.isExceeded) this.#memory.reclaim();
-        this.#memory.check(name);
+        this.#memory.afterEntry(name);
       }
       this.#memory.reclaim();
       countTransientBytes(entries.length);
@@ -145,12 +146,20 @@ export class PartBuilder {
  * their size comes from the base, and shrinks with the keys. It never grows, because an overestimate blocks a restore.
  * @param keyspace holds the content of `base`.
  */
-function memoryEstimator(keyspace: Keyspace, base: Part | null): () => number {
+function memoryEstimator(keyspace: Keyspace, base: Part | null): () => PartMemory {
   const hasIndexes = (): boolean => new Catalog(keyspace.indexCatalog.all).indexes.length > 0;
   const baseBytes = Math.max(1, keyspace.memoryBytes);
-  const indexBytes = base !== null && hasIndexes() ? Math.max(0, base.memoryBytes - baseBytes) : 0;
+  const indexBytes =
+    base !== null && hasIndexes()
+      ? (base.searchIndexBytes ?? Math.max(0, base.memoryBytes - baseBytes))
+      : 0;
   return () => {
     const share = hasIndexes() ? Math.min(1, keyspace.memoryBytes / baseBytes) : 0;
-    return keyspace.memoryBytes + Math.round(share * indexBytes);
+    const searchIndexBytes = Math.round(share * indexBytes);
+    return {
+      memoryBytes: keyspace.memoryBytes + searchIndexBytes,
+      ...(searchIndexBytes > 0 && { searchIndexBytes }),
+      addressUnit: PROCESS_UNIT,
+    };
   };
 }

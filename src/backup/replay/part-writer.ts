@@ -3,6 +3,7 @@
  * scanned twice: the first scan only counts bytes.
  */
 import { createHash } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
 import type { Part } from '#protocol/backup/manifest.ts';
 import { SnapshotStatistics } from '#backup/convert/statistics.ts';
 import type { Store } from '#backup/store/store.ts';
@@ -14,22 +15,34 @@ import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { SnapshotWriter } from '#storage/snapshot/writer.ts';
 
 const RECORDS_PER_STEP = 2000;
+/** The first scan of a tier can take an hour, so it lets the process handle signals after this many bytes. */
+const YIELD_BYTES = 16 << 20;
 
 export interface WrittenPart extends Pick<Part, 'sizeBytes' | 'sha256' | 'records' | 'digest'> {
   readonly statistics: SnapshotStatistics;
 }
 
+/**
+ * A keyspace with a tier must be frozen, so that both scans yield the same bytes.
+ * @param onCounted is called during the first scan with the size so far.
+ */
 export async function writePart(
   store: Store,
   object: string,
   keyspace: Keyspace,
   head: SnapshotHead,
+  onCounted?: (sizeBytes: number) => void,
 ): Promise<WrittenPart> {
   let sizeBytes = 0;
   const counter = beginScan(keyspace, head, (bytes) => {
     sizeBytes += bytes.length;
   });
-  while (!counter.step(RECORDS_PER_STEP));
+  for (let yieldedAtBytes = 0; !counter.step(RECORDS_PER_STEP); ) {
+    if (sizeBytes - yieldedAtBytes < YIELD_BYTES) continue;
+    yieldedAtBytes = sizeBytes;
+    onCounted?.(sizeBytes);
+    await setImmediate();
+  }
 
   const statistics = new SnapshotStatistics();
   const reader = new SnapshotReader(null, null, statistics);

@@ -68,13 +68,13 @@ async function buildParts(
   object: string,
   emit: Reporter,
 ): Promise<BuiltPart[]> {
-  const memory = new ReplayMemory(task.memoryBytes);
+  const memory = new ReplayMemory(task);
   const progress = new Progress(emit);
-  const builders = plan.shards.map((shard) => new PartBuilder(plan, shard, memory, progress));
-  for (const builder of builders) await builder.measure();
-  progress.done(0);
   const built: BuiltPart[] = [];
   try {
+    const builders = plan.shards.map((shard) => new PartBuilder(plan, shard, memory, progress));
+    for (const builder of builders) await builder.measure();
+    progress.done(0);
     for (const [at, builder] of builders.entries()) {
       if (at > 0) memory.release();
       // Each part has its own folder, because two shards may have the same name.
@@ -85,6 +85,8 @@ async function buildParts(
   } catch (error) {
     await store.remove(built.map(({ part }) => part.object)).catch(() => undefined);
     throw error;
+  } finally {
+    memory.close();
   }
 }
 

@@ -4,7 +4,7 @@ import type { BackupPods } from '#api/backup-pods.ts';
 import type { BackupLocation } from '#api/backups.ts';
 import { backupJobName } from '#api/names.ts';
 import { parseManifest } from '#api/schema/parse.ts';
-import { podSettings, backupJobObjects, replayMemoryBytes } from './backup-job.ts';
+import { podHash, podSettings, backupJobObjects, replayMemoryBytes } from './backup-job.ts';
 import type { BackupJobRequest } from './backup-job.ts';
 import { accessTo } from './backup-location.ts';
 
@@ -254,8 +254,24 @@ test('a job that replays or restores keys has the address unit of the members', 
   expect(variablesOf({ task: 'replay', memoryBytes: 27 * GIB })).toBeUndefined();
   expect(variablesOf({ task: 'replay', memoryBytes: 92 * GIB })).toEqual(unit('32'));
   expect(variablesOf({ task: 'check', maxmemoryBytes: 34 * GIB })).toEqual(unit('16'));
+  expect(
+    variablesOf({ task: 'check', maxmemoryBytes: 200 * GIB, maxResidentBytes: 20 * GIB }),
+  ).toBeUndefined();
 
   const largePod = { resources: { requests: {}, limits: { memory: '100Gi' } } } as BackupPods;
   const replayGib = [1, 34].map((gib) => replayMemoryBytes(gib * GIB, largePod) / GIB);
   expect(replayGib).toEqual([27, 59]);
+});
+
+test('a tier volume is ephemeral and writable, and a change of it replaces the pod', () => {
+  const base = request(location({ volumeClaim: { name: 'backups' } }));
+  const tiered = { ...base, tierVolume: { size: '17Gi', storageClassName: 'nvme' } };
+  const { volumes, containers } = podOf(tiered);
+  const spec = { storageClassName: 'nvme', resources: { requests: { storage: '17Gi' } } };
+  expect(volumes.at(-1)).toMatchObject({
+    name: 'tier',
+    ephemeral: { volumeClaimTemplate: { spec } },
+  });
+  expect(containers[0].volumeMounts.at(-1)).toEqual({ name: 'tier', mountPath: '/tier' });
+  expect(podHash(tiered)).not.toBe(podHash(base));
 });

@@ -20,12 +20,15 @@ import {
 import type { ObjectMeta, OwnerReference } from '#api/object.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { addressUnitEnvironment, maxDataBytesLike } from '#protocol/config/address-unit.ts';
+import { residentBytesOf } from '#protocol/backup/fit.ts';
 import type { ClusterAccess, ShardAccess, Task } from '#protocol/backup/task.ts';
+import { ephemeralVolume, TIER_VOLUME, type TierVolume } from '#control/tiering/volume.ts';
 import { locationLabels } from './backup-location.ts';
 import { backupEgress, backupPodSpec, backupResources } from './backup-pod.ts';
 import { contentHash } from './content-hash.ts';
 import { withoutEmpty } from './manifest.ts';
 import type { Manifest, ManifestMetadata } from './manifest.ts';
+import { mount } from './pod-parts.ts';
 import { encoded } from './secrets.ts';
 import type { PemIdentity } from './secrets.ts';
 
@@ -58,6 +61,8 @@ export interface BackupJobRequest {
   readonly source?: BackupLocation;
   /** The size of the largest value that the job may have to hold in memory; absent if it holds none. */
   readonly heldBytes?: number;
+  /** The volume for the tier file of a replay; absent without data tiering. */
+  readonly tierVolume?: TierVolume;
   /** The cluster whose members the job calls, and its client identity; null if it calls none. */
   readonly visits: { readonly cluster: string; readonly identity: PemIdentity } | null;
   /** The egress rules that reach object stores. If absent, a job that uses a bucket may connect anywhere. */
@@ -73,11 +78,14 @@ export function taskHash(task: Task): string {
   return contentHash('nowMs' in task ? { ...task, nowMs: 0 } : task);
 }
 
-export type PodInputs = Pick<BackupJobRequest, 'backups' | 'source' | 'image' | 'settings'>;
+export type PodInputs = Pick<
+  BackupJobRequest,
+  'backups' | 'source' | 'image' | 'settings' | 'tierVolume'
+>;
 
 /** Hashes the settings of the job's pod. A Job is immutable, so it must be replaced before a correction applies. */
-export function podHash({ backups, source, image, settings }: PodInputs): string {
-  return contentHash({ backups, source, image, settings });
+export function podHash({ backups, source, image, settings, tierVolume }: PodInputs): string {
+  return contentHash({ backups, source, image, settings, ...(tierVolume && { tierVolume }) });
 }
 
 /** Returns `spec.backupPods` with the defaults that come from the members; undefined if there are no settings. */
@@ -243,10 +251,19 @@ function podSpec(request: BackupJobRequest): object {
     args: [PATHS.backupJobEntry, `${PATHS.task}/${TASK_FILE}`],
     resources: resourcesFor(request),
   };
+  const { task, tierVolume } = request;
+  const storage = tierVolume && {
+    volumes: [ephemeralVolume(tierVolume)],
+    mounts: [mount(TIER_VOLUME, PATHS.tier, false)],
+    environment: [],
+  };
   return {
     restartPolicy: 'Never',
     terminationGracePeriodSeconds: 10,
-    ...backupPodSpec({ ...request, environment: taskEnvironment(request.task) }, container),
+    ...backupPodSpec(
+      { ...request, ...(storage && { storage }), environment: taskEnvironment(task) },
+      container,
+    ),
   };
 }
 
@@ -262,21 +279,18 @@ function resourcesFor({ task, source, settings, heldBytes = 0 }: BackupJobReques
 /** Returns the variables that give a job the address unit of the members whose keys it holds or measures. */
 export function taskEnvironment(task: Task): Readonly<Record<string, string>> {
   if (task.task === 'replay') return addressUnitEnvironment(task.memoryBytes);
-  return 'maxmemoryBytes' in task ? addressUnitEnvironment(task.maxmemoryBytes) : {};
+  return 'maxmemoryBytes' in task ? addressUnitEnvironment(residentBytesOf(task)) : {};
 }
 
 /**
  * Returns the memory for the keys of a replay: that of a data member, unless the pod's memory limit is set. A large pod
  * keeps the members' address unit, because a wider one would overstate the size of the data in the backup's manifest.
  */
-export function replayMemoryBytes(
-  maxmemoryBytes: number,
-  settings: BackupPods | undefined,
-): number {
+export function replayMemoryBytes(residentBytes: number, settings: BackupPods | undefined): number {
   const limitBytes = parseQuantity(settings?.resources.limits.memory ?? '');
-  if (limitBytes === undefined) return maxmemoryBytes;
+  if (limitBytes === undefined) return residentBytes;
   const keysBytes = Math.max(limitBytes - BASE_MIB * 2 ** 20, limitBytes / 4) / KEYS_TOLERANCE;
-  return Math.min(Math.floor(keysBytes), maxDataBytesLike(maxmemoryBytes));
+  return Math.min(Math.floor(keysBytes), maxDataBytesLike(residentBytes));
 }
 
 /** Returns the memory that a pod needs to buffer one value of `bytes`. */

@@ -6,6 +6,7 @@ import { companionName, LABELS, OPERATOR_NAME, PATHS } from '#api/names.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { invariant } from '#base/invariant.ts';
+import { residentBytesOf } from '#protocol/backup/fit.ts';
 import type {
   LoginFiles,
   RedisSourceConfig,
@@ -44,13 +45,13 @@ export function replicatorSpec(
     redis === undefined
       ? archiveParts(context, storeEgress)
       : redisParts(context, redis, storeEgress);
-  const { epoch, cluster, maxmemoryBytes } = config;
+  const { epoch, cluster } = config;
   return {
     ...parts,
     companion: 'replicator',
     config: { ...config, source },
     image,
-    limitMib: BASE_MIB + cluster.shards.length * SHARD_MIB + mibToHold(maxmemoryBytes),
+    limitMib: BASE_MIB + cluster.shards.length * SHARD_MIB + mibToHold(residentBytesOf(config)),
     startupSettings: { epoch, source },
   };
 }

@@ -3,6 +3,7 @@ import { hasLocation } from '#api/backups.ts';
 import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import type { RecoveryTarget } from '#protocol/backup/archive-tasks.ts';
+import { effectiveLimits } from '#protocol/backup/fit.ts';
 import { requiredEndOf, planJob, planStartMs, replayJob } from './recovery-jobs.ts';
 import { podSettings } from '#control/resources/backup-job.ts';
 import { withIdentity } from '#control/resources/backup-location.ts';
@@ -25,7 +26,8 @@ export function pastTimeJobInput(
     return { reason: 'ClusterNotFound', message: `MemoryCluster ${clusterName} not found` };
   }
   const { clusterId, effective } = (cluster.ok && cluster.value.status) || {};
-  if (!cluster.ok || clusterId === undefined || effective?.maxmemoryBytes === undefined) {
+  const limits = effectiveLimits(effective);
+  if (!cluster.ok || clusterId === undefined || limits === null) {
     return {
       reason: 'ClusterNotReady',
       message: `MemoryCluster ${clusterName} is invalid or not created yet`,
@@ -62,7 +64,8 @@ export function pastTimeJobInput(
       cluster: clusterName,
       backup: backupName(metadata),
       point,
-      maxmemoryBytes: effective.maxmemoryBytes,
+      limits,
+      spec: of,
       settings: podSettings(of),
     })
   );

@@ -6,15 +6,21 @@
 import type { BackupPods } from '#api/backup-pods.ts';
 import type { BackupLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import { PATHS } from '#api/names.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import type { RecoveryPoint } from '#api/point-in-time.ts';
 import type { ArchiveSource, RecoveryTarget, ReplayTask } from '#protocol/backup/archive-tasks.ts';
+import { residentBytesOf } from '#protocol/backup/fit.ts';
+import type { MemoryLimits } from '#protocol/backup/task.ts';
+import { TIER_FILE_RATIO } from '#protocol/config/budget.ts';
 import { replayMemoryBytes } from '#control/resources/backup-job.ts';
 import type { BackupJobRequest } from '#control/resources/backup-job.ts';
 import { accessTo } from '#control/resources/backup-location.ts';
+import { tierVolumeFor } from '#control/tiering/volume.ts';
 import type { BackupJobState } from './job-state.ts';
 
-type RecoveryJob = Pick<BackupJobRequest, 'task' | 'backups' | 'source'>;
+type RecoveryJob = Pick<BackupJobRequest, 'task' | 'backups' | 'source' | 'tierVolume'>;
 
 /** The time for an idle shard to log an entry, and for the upload of its range. */
 const UPLOAD_MS = 3000;
@@ -74,14 +80,37 @@ export function planJob(
 
 interface ReplayInputs extends Pick<ReplayTask, 'cluster' | 'backup'> {
   readonly point: RecoveryPoint;
-  readonly maxmemoryBytes: number;
+  /** The limits of a member that can hold one shard of the archived cluster. */
+  readonly limits: MemoryLimits;
+  /** Selects the StorageClass of the tier volume. */
+  readonly spec: Pick<MemoryClusterSpec, 'dataTiering' | 'storage'>;
   readonly settings: BackupPods | undefined;
+}
+
+/**
+ * Returns the limits for a replay into a new cluster. The job holds a shard of the archived cluster, which may be
+ * larger than a new one. It has a tier if either cluster has one.
+ * @param archived null if that cluster no longer exists
+ * @param shardRatio the number of new shards for each archived one
+ */
+export function replayLimits(
+  own: MemoryLimits,
+  archived: MemoryLimits | null,
+  shardRatio: number,
+): MemoryLimits {
+  const other = archived ?? { ...own, maxmemoryBytes: own.maxmemoryBytes * Math.ceil(shardRatio) };
+  if (!own.maxResidentBytes && !other.maxResidentBytes)
+    return { maxmemoryBytes: Math.max(own.maxmemoryBytes, archived?.maxmemoryBytes ?? 0) };
+  return {
+    maxmemoryBytes: Math.max(own.maxmemoryBytes, other.maxmemoryBytes),
+    maxResidentBytes: Math.max(residentBytesOf(own), residentBytesOf(other)),
+  };
 }
 
 /** @param locations without `source`, the backup is stored in the location of the archive */
 export function replayJob(
   locations: Omit<RecoveryJob, 'task'>,
-  { cluster, backup, point, maxmemoryBytes, settings }: ReplayInputs,
+  { cluster, backup, point, limits, spec, settings }: ReplayInputs,
 ): RecoveryJob {
   const { backups, source } = locations;
   const task: ReplayTask = {
@@ -96,7 +125,10 @@ export function replayJob(
       indexes: Object.fromEntries(point.cuts.map(({ shard, index }) => [shard, index])),
     },
     backup,
-    memoryBytes: replayMemoryBytes(maxmemoryBytes, settings),
+    memoryBytes: replayMemoryBytes(residentBytesOf(limits), settings),
   };
-  return { task, ...locations };
+  if (!limits.maxResidentBytes) return { task, ...locations };
+  const tier = { directory: PATHS.tier, maxBytes: TIER_FILE_RATIO * limits.maxmemoryBytes };
+  const tierVolume = tierVolumeFor(spec, limits.maxmemoryBytes);
+  return { task: { ...task, tier }, ...locations, tierVolume };
 }

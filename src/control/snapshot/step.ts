@@ -32,7 +32,10 @@ export type ConditionOf<T extends Intent['type']> = Omit<
   'type'
 >;
 
-export type JobInput = Pick<BackupJobRequest, 'task' | 'backups' | 'source' | 'heldBytes'>;
+export type JobInput = Pick<
+  BackupJobRequest,
+  'task' | 'backups' | 'source' | 'heldBytes' | 'tierVolume'
+>;
 
 export interface Step {
   readonly ready: ConditionOf<'Ready'>;

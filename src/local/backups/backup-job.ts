@@ -4,7 +4,9 @@ import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { Access, Report, Task } from '#protocol/backup/task.ts';
+import type { ReplayTask } from '#protocol/backup/archive-tasks.ts';
+import { maxDataBytesLike } from '#protocol/config/address-unit.ts';
+import type { Access, MemoryLimits, Report, Task } from '#protocol/backup/task.ts';
 import { sharedFiles, writeFile } from '#local/files.ts';
 import { taskEnvironment } from '#control/resources/backup-job.ts';
 import { BACKUP_MAIN, EXIT_WITH_PARENT } from '#local/programs.ts';
@@ -25,11 +27,26 @@ export interface JobOptions {
   readonly onReport?: ((report: Report) => void) | undefined;
 }
 
-/** Runs the task that `build` returns, and resolves to its report of the type `expected` or to its failure. */
+/**
+ * Returns the memory of a replay for a cluster with these limits. Without data tiering, only the address unit of the
+ * members limits it. With data tiering, only the disk limits the file in `folder`.
+ */
+export function replayMemory(
+  { maxmemoryBytes, maxResidentBytes }: MemoryLimits,
+  folder: string,
+): Pick<ReplayTask, 'memoryBytes' | 'tier'> {
+  if (!maxResidentBytes) return { memoryBytes: maxDataBytesLike(maxmemoryBytes) };
+  return { memoryBytes: maxResidentBytes, tier: { directory: folder } };
+}
+
+/**
+ * Runs the task that `build` returns, and resolves to its report of the type `expected` or to its failure. The task
+ * may use `folder`, which is removed afterward.
+ */
 export async function runJob<T extends Report['type']>(
   { directory, signal, onReport }: JobOptions,
   expected: T,
-  build: (open: OpenLocation<ResolvedLocation>) => Task,
+  build: (open: OpenLocation<ResolvedLocation>, folder: string) => Task,
 ): Promise<JobResult<T>> {
   const folder = join(sharedFiles(directory).jobs, randomUUID());
   const env = { ...process.env };
@@ -40,7 +57,7 @@ export async function runJob<T extends Report['type']>(
   };
   try {
     const taskFile = join(folder, 'task.json');
-    const task = build(open);
+    const task = build(open, folder);
     writeFile(taskFile, JSON.stringify(task), 0o600);
     // The job gets its own process group, so that Ctrl-C is not mistaken for a failure of the job.
     const child = spawn(process.execPath, ['--import', EXIT_WITH_PARENT, BACKUP_MAIN, taskFile], {

@@ -6,21 +6,21 @@ import type { Access } from '#protocol/backup/task.ts';
 import { removeIfEmpty, sharedFiles } from '#local/files.ts';
 
 export class ScratchFolder {
-  readonly #path: string;
+  readonly path: string;
   /** The outermost folder that did not exist before; null while nothing is created. */
   #created: string | null = null;
 
   constructor(directory: string) {
-    this.#path = resolve(sharedFiles(directory).jobs, randomUUID());
+    this.path = resolve(sharedFiles(directory).jobs, randomUUID());
   }
 
   /** Creates the folder, and returns it as a backup location with the encryption of `source`. */
   open(source: Access): Access {
     if (this.#created === null) {
-      this.#created = mkdirSync(this.#path, { recursive: true }) ?? this.#path;
+      this.#created = mkdirSync(this.path, { recursive: true }) ?? this.path;
       process.once('exit', this.remove);
     }
-    return { ...source, store: { kind: 'folder', path: this.#path } };
+    return { ...source, store: { kind: 'folder', path: this.path } };
   }
 
   /** Deletes the folder, and the empty parents that were created for it. It also runs when the process exits. */
@@ -29,8 +29,8 @@ export class ScratchFolder {
     if (created === null) return;
     this.#created = null;
     process.off('exit', this.remove);
-    rmSync(this.#path, { recursive: true, force: true });
-    for (let path = dirname(this.#path); path.startsWith(created); path = dirname(path)) {
+    rmSync(this.path, { recursive: true, force: true });
+    for (let path = dirname(this.path); path.startsWith(created); path = dirname(path)) {
       removeIfEmpty(path);
     }
   };

@@ -74,15 +74,15 @@ export async function runStoreJob<T extends Report['type']>(
   { store, directory }: PlaneContext,
   signal: AbortSignal,
   expected: T,
-  build: (open: OpenLocation<BackupLocation>) => Task,
+  build: (open: OpenLocation<BackupLocation>, folder: string) => Task,
   onReport?: JobOptions['onReport'],
 ): Promise<JobResult<T>> {
   const resolve = (backups: BackupLocation) =>
     resolveLocation(backups, readSecrets(store), (problem) => {
       throw new Error(problem);
     });
-  const result = await runJob({ directory, signal, onReport }, expected, (open) =>
-    build((backups, prefix) => open(resolve(backups), prefix)),
+  const result = await runJob({ directory, signal, onReport }, expected, (open, folder) =>
+    build((backups, prefix) => open(resolve(backups), prefix), folder),
   ).catch((error: unknown) => ({ type: 'failed', code: 'Failed', message: errorMessage(error) }));
   signal.throwIfAborted();
   return result as JobResult<T>;

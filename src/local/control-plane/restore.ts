@@ -3,15 +3,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type BackupLocation, describeLocation, hasLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { effectiveLimits } from '#protocol/backup/fit.ts';
 import { clusterIdIn } from '#protocol/backup/names.ts';
 import type { Access, ClusterAccess } from '#protocol/backup/task.ts';
-import type { OpenLocation } from '#local/backups/backup-job.ts';
+import { type OpenLocation, replayMemory } from '#local/backups/backup-job.ts';
 import { archiveLocationOf } from '#local/backups/location.ts';
 import type { ScratchFolder } from '#local/backups/scratch-folder.ts';
 import type { ClusterDefinition } from '#local/definition.ts';
 import { newShardsOf } from '#local/member-access.ts';
-import { keyMemoryBytes, replayLimitBytes } from '#local/member-arguments.ts';
-import { requiredEndOf, planStartMs } from '#control/snapshot/recovery-jobs.ts';
+import { memoryLimits } from '#local/member-arguments.ts';
+import { requiredEndOf, planStartMs, replayLimits } from '#control/snapshot/recovery-jobs.ts';
 import { recoveryPointOf } from '#control/topology/archive-status.ts';
 import { recoveryTarget } from '#control/topology/archiving.ts';
 import { type PlaneContext, runStoreJob } from './context.ts';
@@ -64,7 +65,7 @@ export async function prepareRestore(
   const source = {
     manifest,
     clusterMode,
-    maxmemoryBytes: keyMemoryBytes(definition),
+    ...memoryLimits(definition),
     expiry: restoreFrom?.expiry ?? 'keep',
     nowMs: Date.now(),
   };
@@ -119,13 +120,22 @@ async function replayArchive(
     ...requiredEndOf(target, clusterId === currentId ? (original ?? null) : null, requestedAt),
     target,
     backup: name,
-    memoryBytes: replayLimitBytes(definition),
   } as const;
+  const limits = replayLimits(
+    memoryLimits(definition),
+    effectiveLimits(original?.status?.effective),
+    1,
+  );
   const replayed = await runStoreJob(
     context,
     signal,
     'backup',
-    (open) => ({ ...task, ...access(open), from: open(backups) }),
+    (open, folder) => ({
+      ...task,
+      ...replayMemory(limits, folder),
+      ...access(open),
+      from: open(backups),
+    }),
     (plan) => {
       if (plan.type === 'plan')
         onReplay({ place, manifest: plan.base, recoveryPoint: recoveryPointOf(plan) });

@@ -12,10 +12,10 @@ import {
 import type { JobInput } from '#control/snapshot/step.ts';
 import { backupName } from '#control/snapshot/task.ts';
 import { recoveryTarget } from '#control/topology/archiving.ts';
-import type { JobResult, OpenLocation } from '#local/backups/backup-job.ts';
+import { type JobResult, type OpenLocation, replayMemory } from '#local/backups/backup-job.ts';
 import type { BackupSource } from '#local/member-access.ts';
-import { maxDataBytesLike } from '#protocol/config/address-unit.ts';
-import type { Report, Task } from '#protocol/backup/task.ts';
+import { effectiveLimits } from '#protocol/backup/fit.ts';
+import type { MemoryLimits, Report, Task } from '#protocol/backup/task.ts';
 import { type PlaneContext, runStoreJob } from './context.ts';
 import { timestamp } from './file-store.ts';
 
@@ -92,7 +92,8 @@ export class LocalSnapshotJob {
     const replay = this.#replayAsRequested();
     const input = replay ?? this.#input;
     const expected = RESULTS[input.task.task] ?? 'backup';
-    const build = (open: OpenLocation<BackupLocation>): Task => this.#localTask(input, open);
+    const build = (open: OpenLocation<BackupLocation>, folder: string): Task =>
+      this.#localTask(input, open, folder);
     const result = await runStoreJob(this.#context, this.#abort.signal, expected, build, onReport);
     return this.task === 'plan' && result.type === 'backup' ? (plans.at(-1) ?? result) : result;
   }
@@ -101,6 +102,7 @@ export class LocalSnapshotJob {
   #localTask(
     { task, backups, source = backups }: JobInput,
     open: OpenLocation<BackupLocation>,
+    folder: string,
   ): Task {
     return {
       ...task,
@@ -108,7 +110,7 @@ export class LocalSnapshotJob {
       ...this.#source,
       ...('from' in task && { from: open(source, 'SOURCE_') }),
       ...('backup' in task && { backup: this.#backupName }),
-      ...('memoryBytes' in task && { memoryBytes: this.#replayLimitBytes }),
+      ...('memoryBytes' in task && replayMemory(this.#limits, folder)),
     } as Task;
   }
 
@@ -130,10 +132,9 @@ export class LocalSnapshotJob {
     };
   }
 
-  /** Only the address unit of the cluster's members limits a replay. */
-  get #replayLimitBytes(): number {
+  get #limits(): MemoryLimits {
     const cluster = this.#context.store.find('MemoryCluster', this.#snapshot.spec.clusterName);
-    return maxDataBytesLike(cluster?.status?.effective?.maxmemoryBytes ?? 0);
+    return effectiveLimits(cluster?.status?.effective) ?? { maxmemoryBytes: 0 };
   }
 
   /** A stored Snapshot must not find the retained backup of a predecessor. One from a manifest must find its own. */

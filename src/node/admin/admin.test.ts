@@ -46,6 +46,7 @@ const STATUS: MemberStatus = {
   keys: 0,
   memoryBytes: 0,
   isBuildingIndexes: false,
+  searchIndexBytes: 0,
   maxmemoryBytes: 0,
   clientHost: 'shop-0001-001',
   external: { listenPort: 0, error: '', certifiedNames: [], address: null },

@@ -161,6 +161,7 @@ export class MemberAdmin implements AdminHandler {
       furtherKeys: member === null ? 0 : member.keyspace.size - member.keyspace.sizeOf(0),
       memoryBytes: member?.keyspace.memoryBytes ?? 0,
       isBuildingIndexes: member?.host.search.isBuildingIndexes ?? false,
+      searchIndexBytes: member?.keyspace.searchIndexBytes ?? 0,
       maxmemoryBytes: node.maxmemoryBytes,
       clientHost: node.clientHost,
       external: node.external,

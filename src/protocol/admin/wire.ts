@@ -75,6 +75,8 @@ export interface MemberStatus {
   readonly memoryBytes: number;
   /** Search indexes are being built, as after a restart, so {@link memoryBytes} will still grow. */
   readonly isBuildingIndexes?: boolean;
+  /** The part of {@link memoryBytes} that search indexes take. Earlier versions omit this field. */
+  readonly searchIndexBytes?: number;
   readonly maxmemoryBytes: number;
   /** The host name advertised to clients; '' if the member is not advertised. */
   readonly clientHost?: string;

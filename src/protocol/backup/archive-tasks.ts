@@ -34,6 +34,15 @@ export interface ReplayTask extends Access, ArchiveSource {
   readonly backup: string;
   /** The memory that the keys of one shard may use, in bytes; 0 for no limit. */
   readonly memoryBytes: number;
+  /** With a tier, cold values move to a file, so a shard may be larger than `memoryBytes`, which must not be 0. */
+  readonly tier?: ReplayTier;
+}
+
+export interface ReplayTier {
+  /** The folder for the file. The job creates it if necessary. */
+  readonly directory: string;
+  /** The largest size of the file. If absent, only the disk limits it. */
+  readonly maxBytes?: number;
 }
 
 /** Reports the plan of a replay, and writes nothing. */

@@ -2,6 +2,27 @@
 import type { SlotRange } from '#base/slot.ts';
 import { type AddressUnit, addressUnitFor, unitGrowth } from '#protocol/config/address-unit.ts';
 import { GROUP_SLOTS, type Manifest } from './manifest.ts';
+import type { MemoryLimits } from './task.ts';
+
+/** Returns the memory that a member has for keys and values. It determines the address unit and the largest value. */
+export function residentBytesOf({ maxmemoryBytes, maxResidentBytes }: MemoryLimits): number {
+  return maxResidentBytes || maxmemoryBytes;
+}
+
+/**
+ * Returns the limits as fields of a task. Without data tiering it omits the resident limit, to keep the task's hash.
+ */
+export function limitFields({ maxmemoryBytes, maxResidentBytes }: MemoryLimits): MemoryLimits {
+  return maxResidentBytes ? { maxmemoryBytes, maxResidentBytes } : { maxmemoryBytes };
+}
+
+/** Returns the limits in a cluster's `status.effective`, or null if it has none yet. */
+export function effectiveLimits(
+  effective: { readonly [Field in keyof MemoryLimits]?: number | undefined } = {},
+): MemoryLimits | null {
+  const { maxmemoryBytes, maxResidentBytes } = effective;
+  return maxmemoryBytes === undefined ? null : limitFields({ maxmemoryBytes, maxResidentBytes });
+}
 
 /**
  * Estimates the memory for the keys of these slots: their share of the content bytes, times the source's memory usage.
@@ -12,9 +33,18 @@ export function memoryFor(
   slots: readonly SlotRange[],
   unit: AddressUnit,
 ): number {
-  const { groupBytes, parts } = manifest;
+  const memoryBytes = manifest.parts.reduce((sum, part) => sum + part.memoryBytes, 0);
+  return Math.round(shareOf(manifest, slots) * memoryBytes * growthFor(manifest, unit));
+}
+
+/** Estimates the part of {@link memoryFor} that search indexes take. Returns 0 if the backup does not record it. */
+export function indexMemoryFor(manifest: Manifest, slots: readonly SlotRange[]): number {
+  const indexBytes = manifest.parts.reduce((sum, part) => sum + (part.searchIndexBytes ?? 0), 0);
+  return Math.round(shareOf(manifest, slots) * indexBytes);
+}
+
+function shareOf({ groupBytes }: Manifest, slots: readonly SlotRange[]): number {
   const contentBytes = groupBytes.reduce((sum, bytes) => sum + bytes, 0);
-  const memoryBytes = parts.reduce((sum, part) => sum + part.memoryBytes, 0);
   if (contentBytes === 0) return 0;
   let bytes = 0;
   for (const [first, last] of slots) {
@@ -25,14 +55,14 @@ export function memoryFor(
       slot = next;
     }
   }
-  return Math.round(((bytes * memoryBytes) / contentBytes) * growthFor(manifest, unit));
+  return bytes / contentBytes;
 }
 
 /**
- * Returns the factor by which a wider unit may enlarge the data. It assumes the narrowest unit that the source can have
- * had. Even then, a shard of the source fits into one member with a wider unit.
+ * Returns the factor by which a wider unit may enlarge the data. The size of a shard with data tiering implies nothing
+ * about its unit. A part that records no unit has no tier, so it is assumed to have the narrowest one that can hold it.
  */
 function growthFor({ parts }: Manifest, unit: AddressUnit): number {
-  const sourceUnit = addressUnitFor(Math.max(...parts.map(({ memoryBytes }) => memoryBytes)));
-  return unitGrowth(sourceUnit, unit);
+  const units = parts.map((part) => part.addressUnit ?? addressUnitFor(part.memoryBytes));
+  return unitGrowth(Math.max(...units) as AddressUnit, unit);
 }

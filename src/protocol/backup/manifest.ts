@@ -3,6 +3,7 @@
  * object, so that any later version can read the backup without Kubernetes.
  */
 import { SLOT_COUNT, type SlotRange } from '#base/slot.ts';
+import { ADDRESS_UNITS, type AddressUnit } from '#protocol/config/address-unit.ts';
 import type { Recovery } from './archive-tasks.ts';
 
 /** The content of one shard at one index of its log. */
@@ -20,9 +21,15 @@ export interface Part {
   readonly shardTimeMs: number;
   readonly records: number;
   readonly digest: string;
-  /** Memory usage of the content in the source member. */
+  /** Memory usage of the content in the source member, with cold values at their loaded size. */
   readonly memoryBytes: number;
+  /** The part of `memoryBytes` that search indexes take; absent if it is 0 or unknown. */
+  readonly searchIndexBytes?: number;
+  /** The address unit with which `memoryBytes` was measured. Release a8f46a7 omits it. */
+  readonly addressUnit?: AddressUnit;
 }
+
+export type PartMemory = Pick<Part, 'memoryBytes' | 'searchIndexBytes' | 'addressUnit'>;
 
 export interface Manifest {
   readonly version: 1;
@@ -154,6 +161,8 @@ function isPart(part: Partial<Part>): boolean {
   return (
     [shard, object, sha256, digest].every((text) => typeof text === 'string') &&
     counts.every(isCount) &&
+    isCount(part.searchIndexBytes ?? 0) &&
+    ADDRESS_UNITS.includes(part.addressUnit ?? 8) &&
     Array.isArray(slots) &&
     slots.every((range) => Array.isArray(range) && range.length === 2 && range.every(isSlot))
   );

@@ -91,15 +91,21 @@ export interface BackupTask extends Access {
   readonly durability: 'sync' | 'async';
 }
 
-export interface RestoreTask extends Access {
+/** The limits of each data member, in bytes. */
+export interface MemoryLimits {
+  /** The limit on all keys and values: their memory, or the capacity with data tiering. */
+  readonly maxmemoryBytes: number;
+  /** The memory for keys and values with data tiering; absent or 0 without. */
+  readonly maxResidentBytes?: number | undefined;
+}
+
+export interface RestoreTask extends Access, MemoryLimits {
   readonly task: 'restore';
   /** Object name of the manifest, of an RDB file, or of a folder of RDB files (ending in a slash). */
   readonly manifest: string;
   /** The new cluster. Its shards are unformed, and its members are the first voters. */
   readonly cluster: ClusterAccess;
   readonly clusterMode: boolean;
-  /** Memory available for keys in each data member, in bytes. */
-  readonly maxmemoryBytes: number;
   readonly expiry: Expiry;
   /**
    * The time of the restore, in milliseconds since the epoch. It is the same for all attempts, and so for all members.
@@ -185,6 +191,8 @@ export type Report =
       readonly doneBytes: number;
       readonly totalBytes: number;
       readonly storeBytes?: number;
+      /** The same while a replay measures a part, which involves no store. */
+      readonly scannedBytes?: number;
     }
   /** The manifest and its object name. */
   | { readonly type: 'backup'; readonly object: string; readonly manifest: Manifest }

@@ -55,3 +55,34 @@ test.each([
   const findings = evaluate([shard], target, 2 ** 30);
   expect(findings.map(({ severity, code }) => `${severity} ${code}`)).toEqual(expected);
 });
+
+test.each([
+  [1e6, 5e9, []],
+  [1e6, 9e9, ['warning dataTiering.capacity']],
+  [11e6, 5e9, ['warning memory']],
+  [30e6, 5e9, ['error memory']],
+])(
+  'a target with data tiering that receives %i keys in %i bytes has %j',
+  (keys, bytes, expected) => {
+    const shard: InspectedShard = {
+      name: 'a',
+      address: 'source:6379',
+      slots: SLOTS,
+      info: new Info(`${INFO}used_memory_dataset:${bytes}\r\ndb0:keys=${keys},expires=0\r\n`),
+      commands: [],
+      isMovingSlots: false,
+      bloomSettings: [],
+      replicationRefusal: '',
+    };
+    const limits = { maxmemoryBytes: 1e10, maxResidentBytes: 1e9 };
+    const target = {
+      clusterMode: false,
+      engineVersion: '7.2',
+      cluster: { shards: [{ slots: SLOTS }] },
+    };
+    const findings = evaluate([shard], { ...target, ...limits }, 1e11);
+    expect(
+      findings.map(({ severity, message }) => `${severity} ${message.split(' ').at(-1)}`),
+    ).toEqual(expected);
+  },
+);

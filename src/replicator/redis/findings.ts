@@ -5,6 +5,7 @@ import { DEFAULTS as BLOOM } from '#engine/commands/bloom/options.ts';
 import { CommandIndex } from '#engine/commands/command-index.ts';
 import { admittedCommands } from '#engine/commands/table.ts';
 import { DATABASE_COUNT } from '#storage/keyspace/databases.ts';
+import type { ReplicatorConfig } from '#protocol/replicator/config.ts';
 import type { Finding } from '#protocol/replicator/status.ts';
 import { isAtLeast, NEWEST_ENGINE_VERSION } from '#base/engine-version.ts';
 import { commonSlots, type Slots, type SourceShard } from './discovery.ts';
@@ -20,14 +21,16 @@ export interface InspectedShard extends SourceShard {
   readonly replicationRefusal: string;
 }
 
-export interface PreflightTarget {
+export interface PreflightTarget
+  extends Pick<ReplicatorConfig, 'maxmemoryBytes' | 'maxResidentBytes'> {
   readonly clusterMode: boolean;
   readonly engineVersion: string;
-  readonly maxmemoryBytes: number;
   readonly cluster: { readonly shards: readonly { readonly slots: Slots }[] };
 }
 
 const MIB = 2 ** 20;
+/** A cold key takes about this much memory with a name of 20 bytes. */
+const COLD_KEY_BYTES = 80;
 const MIN_BACKLOG_BYTES = 64 * MIB;
 /** The newest major versions whose RDB files and replication streams are tested. */
 const NEWEST_VERSIONS = { redis_version: 8, valkey_version: 9 };
@@ -235,23 +238,39 @@ function* checkSuggestions(shards: readonly InspectedShard[]): Generator<Finding
   );
 }
 
+function coldKeyBytesOf(info: Info): number {
+  return COLD_KEY_BYTES * info.rows('db').reduce((sum, row) => sum + Number(row['keys']), 0);
+}
+
 function* checkSize(
   shards: readonly InspectedShard[],
   target: PreflightTarget,
   spoolBytes: number,
 ): Generator<Finding> {
-  const shares = target.cluster.shards.map(({ slots }) =>
-    shards.reduce((sum, shard) => {
-      const fraction = countSlots(commonSlots(shard.slots, slots)) / countSlots(shard.slots);
-      return sum + fraction * shard.info.number('used_memory_dataset');
-    }, 0),
-  );
+  const { maxmemoryBytes, maxResidentBytes = 0 } = target;
+  const sharesOf = (bytesOf: (info: Info) => number): number[] =>
+    target.cluster.shards.map(({ slots }) =>
+      shards.reduce((sum, shard) => {
+        const fraction = countSlots(commonSlots(shard.slots, slots)) / countSlots(shard.slots);
+        return sum + fraction * bytesOf(shard.info);
+      }, 0),
+    );
+  const shares = sharesOf((info) => info.number('used_memory_dataset'));
   const largest = Math.max(...shares);
-  if (largest > 0.8 * target.maxmemoryBytes) {
-    const finding = largest > 1.5 * target.maxmemoryBytes ? error : warning;
+  const keyBytes = Math.max(...sharesOf(coldKeyBytesOf));
+  if (largest > 0.8 * maxmemoryBytes) {
+    const finding = largest > 1.5 * maxmemoryBytes ? error : warning;
+    const limit = maxResidentBytes > 0 ? 'dataTiering.capacity' : 'memory';
     yield finding(
       'TargetTooSmall',
-      `a target shard would receive about ${mebibytes(largest)} and has ${mebibytes(target.maxmemoryBytes)} for keys; raise its memory`,
+      `a target shard would receive about ${mebibytes(largest)} and has ${mebibytes(maxmemoryBytes)} for keys; raise its ${limit}`,
+    );
+  }
+  if (maxResidentBytes > 0 && keyBytes > 0.8 * maxResidentBytes) {
+    const finding = keyBytes > 2 * maxResidentBytes ? error : warning;
+    yield finding(
+      'TargetTooSmall',
+      `the keys of a target shard would take about ${mebibytes(keyBytes)} even with all values on disk, and its resident limit is ${mebibytes(maxResidentBytes)}; raise its memory`,
     );
   }
   const total = shares.reduce((sum, bytes) => sum + bytes, 0);

@@ -25,6 +25,7 @@ const CONFIG = v.object({
   ]),
   clusterMode: v.boolean(),
   maxmemoryBytes: v.number(),
+  maxResidentBytes: v.optional(v.number()),
 });
 
 /** Throws if the file is missing or invalid. */

@@ -259,6 +259,11 @@ export class KeyspaceCore {
     return this.store.memory.usedBytes;
   }
 
+  /** The part of {@link hotBytes} that search indexes take. */
+  get searchIndexBytes(): number {
+    return this.store.memory.searchIndexBytes;
+  }
+
   /** Like {@link hotBytes}, but includes deleted data that is not freed yet. */
   get heldBytes(): number {
     return this.store.memory.heldBytes;

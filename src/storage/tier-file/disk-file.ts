@@ -72,6 +72,11 @@ export class DiskTierFile implements TierFile {
     fs.rmSync(this.#path, { force: true });
   }
 
+  /** No request may be running. */
+  close(): void {
+    fs.closeSync(this.#file);
+  }
+
   oldestRequestMs(nowMs: number): number {
     let oldestMs = 0;
     for (const { progressMs } of this.#running) oldestMs = Math.max(oldestMs, nowMs - progressMs);

@@ -3,7 +3,7 @@
  * a backup. The files are read twice, because the backup store needs the size in advance and the caller needs to know
  * which data would be skipped.
  */
-import { MemoryEstimate } from '#backup/convert/memory-estimate.ts';
+import { MemoryEstimate, type SlotMemory } from '#backup/convert/memory-estimate.ts';
 import { Resharder } from '#backup/convert/reshard.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { LibraryMap } from '#storage/keyspace/libraries.ts';
@@ -31,7 +31,7 @@ export interface ImportPlan extends RdbImportOptions {
   /** The size of the snapshot file. */
   readonly sizeBytes: number;
   /** The estimated memory that the keys of each slot need in a member. */
-  readonly slotMemoryBytes: Float64Array;
+  readonly slotMemory: SlotMemory;
   /** The content of each file, including the data that is skipped. */
   readonly files: readonly RdbContent[];
   readonly libraries: LibraryMap;
@@ -60,7 +60,7 @@ export async function planImport(
   const head = { libraries, formatLevel };
   // These fields were unknown during the pass, and they affect only the size of the snapshot's head.
   sizeBytes += headBytes(nowMs, head) - headBytes(nowMs, PROVISIONAL_HEAD);
-  return { ...terms, sizeBytes, slotMemoryBytes: memory.bySlot(), files: contents, ...head };
+  return { ...terms, sizeBytes, slotMemory: memory.bySlot(), files: contents, ...head };
 }
 
 /** Yields the snapshot file in chunks. */

@@ -112,7 +112,7 @@ test.each([
   // The first expiry time allocates a block of the expiry heap.
   const baseline = loadRdb(new RdbFile().expiry(5_000_000).set('k', '').end()).driver.keyspace;
   const usedBytes = keyspace.memoryBytes - baseline.memoryBytes;
-  expect(plan.slotMemoryBytes.reduce((sum, one) => sum + one) / usedBytes).toBeCloseTo(1, 1);
+  expect(plan.slotMemory.loaded.reduce((sum, one) => sum + one) / usedBytes).toBeCloseTo(1, 1);
   const exported = loadRdb(await exportRdb(keyspace, 11)).driver.keyspace;
   expect([textOf(exported, 'k0'), exported.expiresAtMs]).toEqual([document, 5_000_000]);
   expect(exported.digest()).toBe(keyspace.digest());

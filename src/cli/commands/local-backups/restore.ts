@@ -19,13 +19,14 @@ import {
 } from '#cli/recovery-flags.ts';
 import { type CommandForm, type Flag, type ParsedFlags, UsageError } from '#cli/subcommand.ts';
 import { exitingOnInterrupt } from '#cli/terminal.ts';
+import { replayMemory } from '#local/backups/backup-job.ts';
 import { ScratchFolder } from '#local/backups/scratch-folder.ts';
 import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
 import { clusterFiles } from '#local/files.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
 import { selfContained } from '#local/manifest/problems.ts';
 import { newShardsOf, sourceOf } from '#local/member-access.ts';
-import { keyMemoryBytes, replayLimitBytes } from '#local/member-arguments.ts';
+import { memoryLimits } from '#local/member-arguments.ts';
 import { readBasePort, RUN_OPTIONS } from '#cli/commands/local.ts';
 import type { LocalRun } from '#cli/run-local.ts';
 
@@ -126,8 +127,8 @@ async function replayAndStart(
   const scratch = new ScratchFolder(cluster.directory);
   const backup = await exitingOnInterrupt(async () => {
     const access = scratch.open(archive.from);
-    const memoryBytes = replayLimitBytes(cluster.definition);
-    const task = { task: 'replay', backup: cluster.definition.name, memoryBytes } as const;
+    const memory = replayMemory(memoryLimits(cluster.definition), scratch.path);
+    const task = { task: 'replay', backup: cluster.definition.name, ...memory } as const;
     const { object: manifest } = await runTask({ ...task, ...access, ...archive }, 'backup');
     await check(cluster, { ...access, manifest });
     return { ...access, manifest };
@@ -165,7 +166,7 @@ function taskFields(
   return {
     ...backup,
     clusterMode,
-    maxmemoryBytes: keyMemoryBytes(definition),
+    ...memoryLimits(definition),
     expiry,
     nowMs: Date.now(),
   };

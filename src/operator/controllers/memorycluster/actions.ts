@@ -138,7 +138,7 @@ export type Action =
   /** Start the backup job for the current step of a restore. */
   | {
       readonly type: 'start-backup-job';
-      readonly jobRequest: Pick<BackupJobRequest, 'task' | 'backups' | 'heldBytes'>;
+      readonly jobRequest: Pick<BackupJobRequest, 'task' | 'backups' | 'heldBytes' | 'tierVolume'>;
     }
   | { readonly type: 'repair-backup-job'; readonly repair: Repair }
   | { readonly type: 'delete-backup-job' }

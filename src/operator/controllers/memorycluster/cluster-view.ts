@@ -98,11 +98,10 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   const dataLimit = parseQuantity(intent.resources.data.limits.memory) ?? 0;
   const claims = memberList.filter(({ leaving = false }) => !leaving).map(claimOfMember);
   const memory = memoryFor(observed, dataLimit, spec, claims);
-  const { maxmemoryBytes } = memory;
   // A shard that is added to an existing cluster starts empty, even if the cluster was restored from a backup.
   const isNew = planned.some(({ slots }) => slots !== null);
   const restoration = isNew
-    ? planRestoration(observed, context, { clusterId, maxmemoryBytes, now })
+    ? planRestoration(observed, context, { clusterId, limits: memory, now })
     : null;
   const seeding = isNew ? planSeeding(observed, context) : null;
   const snapshotDigests = (restoration ?? seeding)?.snapshotDigests ?? new Map();

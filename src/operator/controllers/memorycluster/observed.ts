@@ -11,6 +11,7 @@ import type { RecoveryPoint } from '#api/point-in-time.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import type { SubnetTable } from '#api/subnet-group.ts';
 import type { ArchiveSource, RecoveryTarget } from '#protocol/backup/archive-tasks.ts';
+import type { MemoryLimits } from '#protocol/backup/task.ts';
 import type { ArchiverStatus } from '#protocol/backup/archiver.ts';
 import type { ObservedFollowing } from '#control/topology/following/inputs.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -201,8 +202,8 @@ export interface RestoreState {
     readonly target: RecoveryTarget;
     /** The earliest time for the plan job. */
     readonly startMs: number;
-    /** The value of the archived cluster; 0 if it no longer exists. */
-    readonly maxmemoryBytes: number;
+    /** The limits of the archived cluster; null if it no longer exists. */
+    readonly limits: MemoryLimits | null;
     /** The recorded result of the plan job. */
     readonly point: RecoveryPoint | undefined;
   };

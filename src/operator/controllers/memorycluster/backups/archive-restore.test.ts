@@ -269,3 +269,17 @@ test('the temporary backup is removed, and the source is kept, if restoreFrom is
   expect(status.restore).toMatchObject({ manifest: MANIFEST, recoveryPoint: { clusterId: 'id' } });
   expect(status.restore).not.toHaveProperty('backups');
 });
+
+test('with data tiering, the replay has the resident limit and a tier, and the restore has both limits', () => {
+  const [plain, tiered] = [{}, { dataTiering: { capacity: '1Gi' } }].map((spec) => {
+    const restore = new Restore(FROM, spec);
+    restore.settle();
+    return restore.tasks;
+  });
+  const residentBytes = fieldAt(plain[2], 'maxmemoryBytes');
+  expect(JSON.stringify(plain)).not.toMatch(/tier|maxResidentBytes/);
+  expect(tiered.slice(1, 3)).toMatchObject([
+    { memoryBytes: residentBytes, tier: { directory: '/tier', maxBytes: 1.5 * 2 ** 30 } },
+    { maxmemoryBytes: 2 ** 30, maxResidentBytes: residentBytes },
+  ]);
+});

@@ -9,12 +9,15 @@ import { describeLocation, hasLocation, isEncrypted } from '#api/backups.ts';
 import type { BackupLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { effectiveLimits } from '#protocol/backup/fit.ts';
+import type { MemoryLimits } from '#protocol/backup/task.ts';
 import type { BackupJobState } from '#control/snapshot/job-state.ts';
 import {
   requiredEndOf,
   planJob,
   planStartMs,
   replayJob,
+  replayLimits,
   toleratingLag,
 } from '#control/snapshot/recovery-jobs.ts';
 import type { Observed, RestoreState } from '#operator/controllers/memorycluster/observed.ts';
@@ -80,7 +83,7 @@ export function archiveOrigin(
     },
     target,
     startMs: planStartMs(target, running, creationTimestamp),
-    maxmemoryBytes: owner?.status?.effective?.maxmemoryBytes ?? 0,
+    limits: effectiveLimits(owner?.status?.effective),
     point: progress?.recoveryPoint,
   };
   if (!hasLocation(backups)) {
@@ -122,7 +125,7 @@ function isSamePlace(one: BackupLocation, other: BackupLocation): boolean {
 export function planReplay(
   restore: RestoreState,
   { spec, uid }: ClusterContext,
-  { maxmemoryBytes, now }: { readonly maxmemoryBytes: number; readonly now: string },
+  { limits, now }: { readonly limits: MemoryLimits; readonly now: string },
 ): Omit<Restoration, 'snapshotDigests'> | null {
   const { archive, origin } = restore;
   if (archive === undefined || origin?.manifest !== '') return null;
@@ -145,8 +148,8 @@ export function planReplay(
       cluster: source.cluster,
       backup: `restore-${uid.replaceAll('-', '').slice(0, 8)}-${Date.parse(point.time)}`,
       point,
-      // The job holds a shard of the archived cluster, which may be larger than a new one.
-      maxmemoryBytes: Math.max(maxmemoryBytes, archive.maxmemoryBytes),
+      limits: replayLimits(limits, archive.limits, spec.numShards / Math.max(1, point.cuts.length)),
+      spec,
       settings: podSettings(spec),
     },
   );

@@ -8,8 +8,9 @@ import { describeLocation } from '#api/backups.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { SERVED_PHASES } from '#api/restore-rules.ts';
+import { limitFields, residentBytesOf } from '#protocol/backup/fit.ts';
 import { hasManifestEnding } from '#protocol/backup/names.ts';
-import type { CheckTask, RestoreTask } from '#protocol/backup/task.ts';
+import type { CheckTask, MemoryLimits, RestoreTask } from '#protocol/backup/task.ts';
 import { needsOtherPod } from '#operator/controllers/backup-job/job-state.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { Observed, RestoreState } from '#operator/controllers/memorycluster/observed.ts';
@@ -41,7 +42,8 @@ interface NewShard {
   }[];
 }
 
-interface RestoreInputs extends Pick<RestoreTask, 'maxmemoryBytes'> {
+interface RestoreInputs {
+  readonly limits: MemoryLimits;
   /** '' if not known yet. */
   readonly clusterId: string;
   /** RFC 3339. */
@@ -105,7 +107,7 @@ function planCheck(
   { restore, live }: Observed,
   { spec }: ClusterContext,
   shards: readonly NewShard[],
-  { clusterId, maxmemoryBytes, now }: RestoreInputs,
+  { clusterId, limits, now }: RestoreInputs,
 ): Pick<Restoration, 'jobRequest' | 'problem'> | null {
   const origin = restore?.origin ?? null;
   if (restore === null || origin === null || hasManifestEnding(origin.manifest)) return null;
@@ -120,14 +122,14 @@ function planCheck(
     manifest: origin.manifest,
     shards: shards.map(({ name, slots }) => ({ name, slots: [slots] })),
     clusterMode: spec.clusterMode,
-    maxmemoryBytes,
+    ...limitFields(limits),
     expiry: spec.restoreFrom?.expiry ?? 'keep',
     nowMs: Date.parse(now),
   };
   const jobRequest = {
     task,
     backups: withIdentity(origin.backups, spec.serviceAccountName),
-    heldBytes: maxmemoryBytes,
+    heldBytes: residentBytesOf(limits),
   };
   if (restore.backupJob.taskHash !== taskHash(task)) return { jobRequest, problem: '' };
   const problem = problemOf(restore);
@@ -161,7 +163,7 @@ function jobRequestOf(
   { backups, manifest }: NonNullable<RestoreState['origin']>,
   context: ClusterContext,
   shards: readonly NewShard[],
-  { clusterId, maxmemoryBytes, now }: RestoreInputs,
+  { clusterId, limits, now }: RestoreInputs,
 ): RestoreRequest {
   const { spec } = context;
   const task: RestoreTask = {
@@ -181,12 +183,12 @@ function jobRequestOf(
       })),
     ),
     clusterMode: spec.clusterMode,
-    maxmemoryBytes,
+    ...limitFields(limits),
     expiry: spec.restoreFrom?.expiry ?? 'keep',
     nowMs: Date.parse(now),
   };
   // The RDB reader buffers a whole string, list or stream, which can be as large as the memory of a shard.
-  const held = hasManifestEnding(manifest) ? {} : { heldBytes: maxmemoryBytes };
+  const held = hasManifestEnding(manifest) ? {} : { heldBytes: residentBytesOf(limits) };
   return { task, backups: withIdentity(backups, spec.serviceAccountName), ...held };
 }
 
