@@ -201,7 +201,9 @@ export class Tier {
   #relieve(): void {
     if (this.isFrozen || !this.#isAbove(1)) return;
     this.#spillLocated();
-    if (!this.#isAbove(BLOCKS_ABOVE)) return;
+    // Clients load the values in the write buffers without waiting, which alone must not block the thread.
+    const bufferedShare = ((WRITE_BUFFERS + 1) * this.#file.segmentBytes) / this.#limitBytes;
+    if (!this.#isAbove(Math.max(BLOCKS_ABOVE, 1 + bufferedShare))) return;
     for (let slices = MAX_BLOCKING_SLICES; slices > 0 && this.#isAbove(1); slices--) {
       const hasCompacted =
         this.#segments.lacksSlots && this.#sweeper.compact(COMPACTION_BUDGET, true);
