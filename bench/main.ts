@@ -36,6 +36,7 @@ import { snapshots } from './groups/snapshots.ts';
 import { soak } from './groups/soak.ts';
 import { stalls } from './groups/stalls.ts';
 import { throughput } from './groups/throughput.ts';
+import { tiering } from './groups/tiering.ts';
 import { tls } from './groups/tls.ts';
 import { describePinning, pinServers, CPU_COUNT } from './measure/cpus.ts';
 import { select } from './selection.ts';
@@ -63,6 +64,7 @@ const GROUPS: readonly Group[] = [
   large,
   largeShard,
   addressUnits,
+  tiering,
   snapshots,
   returning,
   backups,

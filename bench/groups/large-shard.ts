@@ -9,6 +9,7 @@ import { formatNumber, mebibytes, table } from '#bench/measure/markdown.ts';
 import { residentBytes } from '#bench/measure/process-memory.ts';
 import { until } from '#bench/measure/until.ts';
 import { holdfast, type HoldfastServer } from '#bench/servers/holdfast.ts';
+import { adminOf, crash, takeSnapshot } from '#bench/servers/member-steps.ts';
 import { infoNumber, integer, request } from '#bench/servers/request.ts';
 import { maxDataBytes } from '#protocol/config/address-unit.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';
@@ -66,7 +67,7 @@ async function run({ settings, directory }: GroupContext): Promise<string> {
       async () => void (await send(server, parts, (part) => data.part(part).writes)),
     );
     await stage('verify', () => verify([]));
-    await stage('snapshot', () => takeSnapshot(server));
+    await stage('snapshot', async () => `file of ${mebibytes(await takeSnapshot(server))}`);
     await stage(
       'overwrite',
       async () => void (await send(server, overwritten, (part) => data.part(part, 1).writes)),
@@ -75,7 +76,7 @@ async function run({ settings, directory }: GroupContext): Promise<string> {
     const digest = () =>
       withLongestPing(server, async () => void digests.push(await digestOf(server)));
     await stage('digest', digest);
-    await stage('`kill -9` and restart', () => crash(server));
+    await stage('`kill -9` and restart', async () => void (await crash(server)));
     await stage('verify', () => verify(overwritten));
     await stage('digest', digest);
     if (digests[0] !== digests[1]) throw new Error('the restart changed the digest');
@@ -106,18 +107,6 @@ async function send(
   return count;
 }
 
-function adminOf({ cluster }: HoldfastServer) {
-  return cluster.clientOf(cluster.members()[0].name);
-}
-
-async function takeSnapshot(server: HoldfastServer): Promise<string> {
-  const admin = adminOf(server);
-  const { index } = await admin.checkpoint();
-  const find = async () => (await admin.snapshots(index)).files.find((file) => file.index >= index);
-  await until(async () => (await find()) !== undefined, 'a snapshot', POLL_MS);
-  return `file of ${mebibytes((await find())?.sizeBytes ?? 0)}`;
-}
-
 /** The member returns a digest only when all writes are committed. After a timeout, the next request continues. */
 async function digestOf(server: HoldfastServer): Promise<string> {
   let digest = '';
@@ -143,19 +132,4 @@ async function withLongestPing(server: HoldfastServer, work: () => Promise<void>
     longestMs = Math.max(longestMs, performance.now() - startMs);
   } while (!(await Promise.race([working, sleep(PING_MS, false)])));
   return `longest PING ${formatNumber(longestMs)} ms`;
-}
-
-async function crash(server: HoldfastServer): Promise<void> {
-  const [{ name }] = server.cluster.members();
-  const killedMs = performance.now();
-  server.cluster.kill(name, 'SIGKILL');
-  await until(() => server.startedMs(name) > killedMs, 'a new process');
-  const serves = () =>
-    adminOf(server)
-      .status()
-      .then(
-        ({ role, ready }) => role === 'primary' && ready,
-        () => false,
-      );
-  await until(serves, 'the restart', POLL_MS);
 }

@@ -1,16 +1,17 @@
 /**
  * Encodes a command once as a template whose placeholders are overwritten with a 12-digit number for each request.
  * `__rand_int__` is random, as in redis-benchmark. `__same_int__` is random but the same throughout one command, which
- * keeps keys in one slot. `__next_int__` counts up from 0.
+ * keeps keys in one slot. `__next_int__` counts up from 0. `__skew_int__` is in the lowest 5% of the range 19 times in
+ * 20.
  */
 
-const PLACEHOLDER = /__(?:rand|same|next)_int__/g;
+const PLACEHOLDER = /__(?:rand|same|next|skew)_int__/g;
 const DIGITS = 12;
 const ZERO = 0x30;
 
 interface Placeholder {
   readonly offset: number;
-  readonly kind: 'rand' | 'same' | 'next';
+  readonly kind: 'rand' | 'same' | 'next' | 'skew';
 }
 
 /** An encoded command and the positions of its placeholders. */
@@ -51,6 +52,10 @@ export class Numbers {
   /** Returns a random number below the range. */
   random(): number {
     return this.below(this.#range);
+  }
+
+  skewed(): number {
+    return this.below(this.below(20) === 0 ? this.#range : Math.ceil(this.#range / 20));
   }
 
   below(limit: number): number {
@@ -133,10 +138,13 @@ export class Batch {
     if (placeholders.length === 0) return;
     const same = this.#numbers.random();
     for (const { offset, kind } of placeholders) {
-      const number =
-        kind === 'same' ? same : kind === 'rand' ? this.#numbers.random() : this.#numbers.next();
-      writeDigits(this.bytes, start + offset, number);
+      writeDigits(this.bytes, start + offset, kind === 'same' ? same : this.#draw(kind));
     }
+  }
+
+  #draw(kind: Placeholder['kind']): number {
+    if (kind === 'rand') return this.#numbers.random();
+    return kind === 'skew' ? this.#numbers.skewed() : this.#numbers.next();
   }
 }
 

@@ -35,6 +35,10 @@ export interface HoldfastOptions {
   readonly hasDefaultSize?: true;
   /** The memory limit in the manifest, which decides the address unit. Nothing enforces it. */
   readonly memory?: string;
+  /** Switches data tiering on, with this capacity. `memory` then determines the resident limit. */
+  readonly tierCapacity?: string;
+  /** Called as soon as a member's process exists. */
+  readonly onStarted?: (pid: number) => void;
   /** Switches point-in-time recovery on. The server's processes then include the archiver. */
   readonly isArchived?: true;
   readonly isStandalone?: true;
@@ -97,7 +101,7 @@ async function start(options: HoldfastOptions, directory: string): Promise<Holdf
   // Disable the memory limit, which the measured structures could reach.
   const { durability } = options;
   const nodeOptions: Partial<Options> = {
-    ...(!options.hasDefaultSize && { maxmemory: 0 }),
+    ...(!options.hasDefaultSize && options.tierCapacity === undefined && { maxmemory: 0 }),
     durability,
     ...options.nodeOptions,
   };
@@ -112,6 +116,7 @@ async function start(options: HoldfastOptions, directory: string): Promise<Holdf
     ...(network && { hostFor: (from, to) => network.hostFor(from, to) }),
     onEvent: (event) => {
       if (event.type === 'started') {
+        options.onStarted?.(event.pid);
         pids.set(event.name, event.pid);
         startedMs.set(event.name, performance.now());
       }
@@ -167,6 +172,7 @@ export function benchDefinition({
   tls = false,
   hasDefaultSize,
   memory = MEMORY,
+  tierCapacity,
   isArchived,
   isStandalone,
   followedPort,
@@ -184,6 +190,7 @@ export function benchDefinition({
         resources: { limits: { memory } },
         storage: { size: STORAGE },
       }),
+      ...(tierCapacity !== undefined && { dataTiering: { capacity: tierCapacity } }),
       ...(isStandalone && { clusterMode: false }),
       ...(followedPort !== undefined && {
         follow: { redis: { host: '127.0.0.1', port: followedPort } },

@@ -20,12 +20,12 @@ const DURABLE = ['--save', '', '--appendonly', 'yes', '--appendfsync', 'always']
 /** Without snapshots and log. */
 export function inMemory(program: Program): ServerKind {
   const title = `${NAMES[program]}, no persistence`;
-  return { title, start: (directory) => start(program, title, directory, MEMORY_ONLY) };
+  return { title, start: (directory) => startPeer(program, title, directory, MEMORY_ONLY) };
 }
 
 export function appendAlways(program: Program): ServerKind {
   const title = `${NAMES[program]}, appendfsync always`;
-  return { title, start: (directory) => start(program, title, directory, DURABLE) };
+  return { title, start: (directory) => startPeer(program, title, directory, DURABLE) };
 }
 
 export interface CertificateFiles {
@@ -62,7 +62,7 @@ function secured(
   ];
   return {
     title,
-    start: (directory) => start(program, title, directory, config, files.ca),
+    start: (directory) => startPeer(program, title, directory, config, files.ca),
   };
 }
 
@@ -91,8 +91,9 @@ export function versionOf(program: Program): string | null {
   }
 }
 
-async function start(
-  program: Program,
+/** Starts a server that takes the options of redis-server for its port, address and folder. */
+export async function startPeer(
+  program: string,
   title: string,
   directory: string,
   config: readonly string[],
@@ -128,9 +129,9 @@ async function startPair(
   directory: string,
   config: readonly string[],
 ): Promise<ReplicatedServer> {
-  const primary = await start(program, title, `${directory}/primary`, config);
+  const primary = await startPeer(program, title, `${directory}/primary`, config);
   const following = [...config, '--replicaof', `127.0.0.1 ${primary.port}`];
-  const replica = await start(program, title, `${directory}/replica`, following);
+  const replica = await startPeer(program, title, `${directory}/replica`, following);
   const deadlineMs = performance.now() + 30_000;
   while (!(await request(replica, ['INFO', 'replication'])).includes('link_status:up')) {
     if (performance.now() > deadlineMs) throw new Error(`the replica of ${title} does not connect`);

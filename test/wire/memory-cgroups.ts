@@ -39,6 +39,11 @@ export class MemoryCgroups {
     if (existsSync(swapFile)) writeFileSync(swapFile, '0');
   }
 
+  /** Moves a process into a member's cgroup. Memory that it already has is not counted there. */
+  join(member: string, pid: number): void {
+    writeFileSync(join(this.#directory, member, 'cgroup.procs'), String(pid));
+  }
+
   /** A value for NODE_OPTIONS that makes each member join its cgroup before it loads any code. */
   get nodeOptions(): string {
     const code = `import { writeFileSync } from 'node:fs';
