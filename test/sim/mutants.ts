@@ -5,6 +5,7 @@
 import { FOLLOWING_MUTANTS } from './following/mutants.ts';
 import { MIGRATION_MUTANTS } from './migration-mutants.ts';
 import { SEARCH_MUTANTS } from './search-mutants.ts';
+import { TIER_MUTANTS } from './tier-mutants.ts';
 import type { Workload } from './worker.ts';
 
 export interface Patch {
@@ -449,5 +450,6 @@ export const MUTANTS: readonly Mutant[] = [
   },
   ...MIGRATION_MUTANTS,
   ...SEARCH_MUTANTS,
+  ...TIER_MUTANTS,
   ...FOLLOWING_MUTANTS,
 ];

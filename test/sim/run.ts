@@ -73,11 +73,11 @@ export class Run {
   #workers: Workers | null = null;
   #checkSteps = 0;
 
-  constructor(seed: number, level: TraceLevel, print: (line: string) => void) {
+  constructor(seed: number, level: TraceLevel, print: (line: string) => void, forcesTier: boolean) {
     this.#seed = seed;
     // Use a separate generator, because the profile is needed before the world exists.
     this.profile = drawProfile(seed, new Prng(seed ^ 0x5eed));
-    this.shard = new SimShard(this.profile.shard);
+    this.shard = new SimShard({ ...this.profile.shard, ...(forcesTier && { isTiered: true }) });
     this.trace = new Trace(this.shard.world, level, print);
     this.#checks = new Checks(this.shard);
     this.#taint = new Taint(this.#checks, this.profile.shard.reads === 'log');
@@ -421,11 +421,12 @@ function draw(faults: readonly Fault[], at: number): Fault {
   return faults[0];
 }
 
-/** Runs a seed. */
+/** Runs a seed. Without `forcesTier`, the seed decides whether the shard has data tiering. */
 export function runSeed(
   seed: number,
   level: TraceLevel = 'none',
   print: (line: string) => void = () => {},
+  forcesTier = false,
 ): RunResult {
-  return new Run(seed, level, print).run();
+  return new Run(seed, level, print, forcesTier).run();
 }

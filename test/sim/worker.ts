@@ -12,8 +12,11 @@ export interface SeedRange {
   readonly count: number;
 }
 
-/** One shard (run.ts), slot migrations with key commands or searches (migration/run.ts), or a following shard. */
-export type Workload = 'shard' | 'moves' | 'search' | 'following';
+/**
+ * One shard (run.ts), the same with data tiering in every seed, slot migrations with key commands or searches
+ * (migration/run.ts), or a following shard.
+ */
+export type Workload = 'shard' | 'tiered' | 'moves' | 'search' | 'following';
 
 export interface WorkerData {
   /** The name of a mutant, '' for none. */
@@ -29,6 +32,7 @@ const { runFollowingSeed } = await import('./following/run.ts');
 
 function run(seed: number): RunResult {
   if (workload === 'following') return runFollowingSeed(seed);
+  if (workload === 'tiered') return runSeed(seed, 'none', () => {}, true);
   return workload === 'shard' ? runSeed(seed) : runMigrationSeed(seed, null, workload);
 }
 

@@ -91,6 +91,7 @@ function onPortablePath(name: string, ...folders: string[]): Part {
     'HOLDFAST_IO_PATH=portable',
     'MEMORY_SHIFT_MINUTES=1',
     'MANY_SHARDS=5',
+    'TIERING_FULL=0',
   ];
   const commands = [[...environment, ...npmRun('test:only', ...folders)]];
   return { ...system(`portable-${name}`), commands };
@@ -103,6 +104,14 @@ function withAddressUnit(unit: number): Part {
   return {
     ...system(`unit-${unit}`),
     commands: [[...environment, ...npmRun('test:only', ...folders)]],
+  };
+}
+
+/** Repeats tests with a tier that spills every value after every command. */
+function withSpills(name: string, ...commands: string[][]): Part {
+  return {
+    ...system(`spills-${name}`),
+    commands: commands.map((command) => ['env', 'TIER_EAGER=1', ...command]),
   };
 }
 
@@ -123,6 +132,7 @@ export function fullRun(seed: number): Level {
       CRASH_ROUNDS: '10',
       CONFORMANCE_ROUNDS: '6',
       CONFORMANCE_SEED: String(seed),
+      TIERING_FULL: '1',
       SIM_FIRST: String(seed),
       SEED: String(seed),
     },
@@ -143,12 +153,29 @@ export function fullRun(seed: number): Level {
       { ...system('mutants'), commands: [npmRun('sim:mutants')] },
       system('conformance', ...testsIn('test/conformance')),
       system('shards', ...filesIn('crash', 'many-shards')),
+      system('tiering', ...filesIn('crash', 'tiering')),
       system('crashes', ...testsIn('test/crash', 'test/released')),
       system('memory', ...filesIn('wire', 'memory-shifts')),
       system('clients', ...testsIn('test/wire', 'test/allocations')),
       onPortablePath('clients', 'src/node/net', 'test/wire'),
       onPortablePath('crashes', 'test/crash'),
       ...ADDRESS_UNITS.map(withAddressUnit),
+      withSpills(
+        'engine',
+        npmRun(
+          'test:only',
+          'src/storage/keyspace',
+          'src/storage/snapshot',
+          'src/engine',
+          'src/node/session',
+        ),
+        npmRun('fuzz', '--seed', seed + 2000, '--commands', 200_000),
+        npmRun('sim', '--seed', seed + 2000, '--seeds', 100),
+        npmRun('sim', '--seed', seed, '--seeds', 20, '--moves'),
+        npmRun('sim', '--seed', seed, '--seeds', 10, '--search'),
+        npmRun('sim', '--seed', seed, '--seeds', 10, '--following'),
+      ),
+      withSpills('conformance', npmRun('test:only', 'test/conformance')),
       system('aws', ...testsIn('test/aws')),
       system('first-run', ...filesIn('package', 'first-run', 'first-run-matrix')),
       system('installation', ...testsIn('test/package')),

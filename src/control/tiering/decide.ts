@@ -61,7 +61,9 @@ export function decideTiering(
   return { spec: { ...spec, storage: { ...spec.storage, size } }, refusal };
 }
 
-/** Returns true if the capacity determines the volume size. The API server does not record which fields are defaults. */
+/**
+ * Returns true if the capacity determines the volume size. The API server does not record which fields are defaults.
+ */
 export function hasAutomaticSize(
   spec: Pick<MemoryClusterSpec, 'dataTiering' | 'storage'>,
 ): boolean {

@@ -34,6 +34,8 @@ export class SimMember {
   clockInDoubt = false;
   /** True if the machine was suspended and neither clock shows it. Its lease then guarantees nothing. */
   suspendedUndetected = false;
+  /** Added to each asynchronous request to the tier file. */
+  tierDelayMs = 0;
   wakeScheduled = false;
   pace: TickInterval;
   /** The number of the next tick. Ticks that were scheduled with an earlier number are skipped. */

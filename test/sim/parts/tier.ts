@@ -27,7 +27,7 @@ export function simulatedTier(
   const file = new MemoryTierFile(16 * 1024);
   file.schedule = (finish) => {
     const maxMs = random.chance(SLOW_CHANCE) ? SLOW_MS : USUAL_MS;
-    world.after((maxMs * (1 + random.below(100))) / 100, () =>
+    world.after(node.tierDelayMs + (maxMs * (1 + random.below(100))) / 100, () =>
       shard.deliver(node, generation, finish),
     );
   };

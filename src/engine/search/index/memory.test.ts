@@ -164,7 +164,7 @@ test('if one transaction writes more documents than fit, indexing pauses and que
   harness.limits.residentLimitBytes = 6_000_000;
   for (let n = 0; n < 130; n++) harness.put(`k${n}`, { t: uniqueWords(n * 4000, 4000) });
   settle(harness);
-  expect(harness.keyspace.memoryBytes).toBeLessThan(7_000_000);
+  expect(harness.keyspace.hotBytes).toBeLessThan(7_000_000);
   expect(() => harness.keys('*')).toThrow(/^OOM the index is incomplete/);
   for (let n = 5; n < 130; n++) harness.delete(`k${n}`);
   settle(harness);

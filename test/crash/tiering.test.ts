@@ -1,0 +1,166 @@
+/**
+ * Takes a tiered shard with several times more data than memory through a failover, a restart, resharding, a backup and
+ * a restore. Each member runs in a memory cgroup. With TIERING_FULL=1 the shard holds 4 GB in 1 GiB, which needs 45 GB
+ * of disk.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { runBackupJob } from '#bench/servers/backup-job.ts';
+import { LocalCluster, type LocalClusterOptions } from '#local/cluster.ts';
+import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
+import { parseManifests } from '#local/manifest/manifest.ts';
+import type { Access } from '#protocol/backup/task.ts';
+import { tryCgroups } from '../wire/memory-cgroups.ts';
+import { TieredData } from './tiered-data.ts';
+
+const MIB = 2 ** 20;
+const SIZE =
+  process.env['TIERING_FULL'] === '1'
+    ? { dataBytes: 4e9, memoryMib: 1024, capacityMib: 4400 }
+    : { dataBytes: 8e8, memoryMib: 512, capacityMib: 1024 };
+const LOG_MEMBER_MIB = 192;
+const TEST_MS = 3_000_000;
+const cgroups = tryCgroups();
+
+function definitionOf(name: string, numShards: number): ClusterDefinition {
+  const spec = {
+    numShards,
+    tlsEnabled: false,
+    aclName: 'open-access',
+    resources: { limits: { memory: `${SIZE.memoryMib}Mi` } },
+    storage: { size: '14Gi' },
+    dataTiering: { capacity: `${SIZE.capacityMib}Mi` },
+  };
+  const manifest = { apiVersion: 'holdfast.dev/v1alpha1', kind: 'MemoryCluster', spec };
+  const text = JSON.stringify({ ...manifest, metadata: { name } });
+  return defineClusters(parseManifests('test', text))[0];
+}
+
+test.skipIf(cgroups === null)(
+  `${SIZE.dataBytes / 1e9} GB in ${SIZE.memoryMib} MiB: no member is killed, and no value differs`,
+  { timeout: TEST_MS },
+  async () => {
+    if (cgroups === null) return;
+    const directory = mkdtempSync(join(tmpdir(), 'holdfast-tiering-'));
+    const data = new TieredData(SIZE.dataBytes);
+    const exits: string[] = [];
+    let cluster!: LocalCluster;
+    onTestFinished(async () => {
+      data.disconnect();
+      await cluster.stop();
+      vi.unstubAllEnvs();
+      cgroups.remove();
+      rmSync(directory, { recursive: true, force: true });
+    }, 300_000);
+    vi.stubEnv('NODE_OPTIONS', `${process.env['NODE_OPTIONS'] ?? ''} ${cgroups.nodeOptions}`);
+    for (const shard of ['source-0001', 'source-0002', 'restored-0001']) {
+      for (const name of ['001', '002']) cgroups.add(`${shard}-${name}`, SIZE.memoryMib * MIB);
+      cgroups.add(`${shard}-l01`, LOG_MEMBER_MIB * MIB);
+    }
+    const start = async (name: string, more: Partial<LocalClusterOptions> = {}): Promise<void> => {
+      cluster = new LocalCluster({
+        definition: definitionOf(name, 1),
+        directory,
+        basePort: 0,
+        readyWithinMs: TEST_MS,
+        // On a busy machine, the default timeouts would cause elections.
+        nodeOptions: {
+          electionTimeoutMs: 3000,
+          diskStallMs: 60_000,
+          maxStallMs: 60_000,
+          peerSilenceMs: 80_000,
+        },
+        onEvent: (event) => {
+          if (event.type === 'exited' && event.restartInMs !== null) exits.push(event.name);
+        },
+        ...more,
+      });
+      await cluster.start();
+      data.connect(cluster);
+    };
+    const killed: string[] = [];
+    const stage = async (name: string, work: () => Promise<unknown>): Promise<void> => {
+      const startMs = performance.now();
+      await work();
+      const seconds = Math.round((performance.now() - startMs) / 1000);
+      expect(exits).toEqual(killed);
+      const peaks = cluster
+        .members()
+        .map((one) => Math.round(cgroups.takePeakBytes(one.name) / MIB));
+      console.log(`${name}: ${seconds} s; peaks ${peaks.join(' / ')} MiB`);
+    };
+    const compare = () =>
+      stage('comparison', async () => {
+        expect(await data.differences()).toEqual([]);
+        const counts = await Promise.all(data.client.nodes('master').map((node) => node.dbsize()));
+        expect(counts.reduce((sum, count) => sum + count)).toBe(data.keys);
+      });
+    const underWrites = (name: string, work: () => Promise<void>) =>
+      stage(name, async () => expect(await data.underWrites(work)).toBeGreaterThan(0));
+
+    await start('source');
+    await stage(`fill with ${data.keys} keys`, () => data.fill());
+    const [first] = data.client.nodes('master');
+    const coldBytes = Number(/tier_cold_bytes:(\d+)/.exec(await first.info('tiering'))?.[1]);
+    expect(coldBytes).toBeGreaterThan(SIZE.dataBytes - SIZE.memoryMib * MIB);
+
+    const primary = (await cluster.primaryOf('0001')) ?? '';
+    await underWrites('failover and restart', async () => {
+      killed.push(primary);
+      cluster.kill(primary, 'SIGKILL');
+      await expect.poll(() => cluster.restartsOf(primary), { timeout: 60_000 }).toBe(1);
+      await cluster.ready();
+    });
+    await compare();
+
+    // The restarted member is now the source of the migration, and of half of the next comparison.
+    await underWrites('switchover', async () => {
+      if ((await cluster.primaryOf('0001')) !== primary) await cluster.switchover('0001', primary);
+    });
+    await underWrites('resharding', async () => {
+      await cluster.follow(definitionOf('source', 2));
+      await cluster.settled();
+    });
+    await compare();
+
+    const store = { kind: 'folder', path: join(directory, 'backups') } as const;
+    const access: Access = { store, encryptionKeyFile: '' };
+    let manifest = '';
+    await stage('backup', async () => {
+      const source = cluster.backupSource;
+      if (source === null) throw new Error('the cluster has no backup source');
+      const task = {
+        ...access,
+        ...source,
+        task: 'backup',
+        backup: 'all',
+        source: 'manual',
+      } as const;
+      expect((await runBackupJob(directory, task)).report).toMatchObject({ type: 'backup' });
+      manifest = `source/${source.cluster.clusterId}/all.json`;
+      await cluster.ready();
+    });
+    await stage('removal of the source and restore into one shard', async () => {
+      await cluster.stop();
+      rmSync(join(directory, 'source'), { recursive: true });
+      await start('restored', {
+        bringContent: async (target) => {
+          const capacity = { clusterMode: true, maxmemoryBytes: SIZE.capacityMib * MIB };
+          const time = { expiry: 'keep', nowMs: Date.now() } as const;
+          const task = {
+            ...access,
+            ...capacity,
+            ...time,
+            task: 'restore',
+            manifest,
+            cluster: target,
+          } as const;
+          expect((await runBackupJob(directory, task)).report).toMatchObject({ type: 'restored' });
+        },
+      });
+    });
+    await compare();
+  },
+);
