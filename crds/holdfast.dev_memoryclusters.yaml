@@ -92,7 +92,7 @@ spec:
                   maximum: 5
                   default: 1
                 nodeType:
-                  description: The size of the data members, as a name from the chart value nodeTypes. Ignored if resources is set.
+                  description: The size of the data members, as a name from the chart value nodeTypes. A type with a capacity enables data tiering. Ignored if resources is set.
                   type: string
                   maxLength: 63
                   pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
@@ -104,12 +104,9 @@ spec:
                   properties:
                     capacity:
                       description: "The most data in each shard, in memory and on disk together: 1Gi to 256Gi, and at most ten times the memory for keys and values. It can only be increased."
-                      anyOf:
-                        - type: integer
-                        - type: string
-                      x-kubernetes-int-or-string: true
-                      pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
+                      type: string
                       maxLength: 32
+                      pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                     storageClassName:
                       description: The StorageClass of the temporary volume that holds the cold values of each data member, preferably local NVMe. Defaults to storage.storageClassName.
                       type: string
@@ -1935,6 +1932,12 @@ spec:
                 - rule: "!has(self.follow) || !has(self.follow.redis) || (!has(self.restoreFrom) && (has(self.snapshotName) ? self.snapshotName : '') == '')"
                   message: follow.redis cannot be combined with restoreFrom or snapshotName
                   fieldPath: .follow
+                - rule: "!has(self.dataTiering) || (!quantity(self.dataTiering.capacity).isLessThan(quantity('1Gi')) && !quantity(self.dataTiering.capacity).isGreaterThan(quantity('256Gi')))"
+                  message: dataTiering.capacity must be between 1Gi and 256Gi
+                  fieldPath: .dataTiering.capacity
+                - rule: "has(self.dataTiering) == has(oldSelf.dataTiering) || (has(self.nodeType) ? self.nodeType : '') != '' || (has(oldSelf.nodeType) ? oldSelf.nodeType : '') != ''"
+                  message: "dataTiering cannot be added or removed: restore a snapshot into a new cluster, or create a standby"
+                  fieldPath: .dataTiering
                 - rule: "!has(oldSelf.port) || (has(self.port) && self.port == oldSelf.port)"
                   message: port cannot be changed
                   fieldPath: .port

@@ -40,7 +40,8 @@ crds:
   # delete every database. The next release with this setting adopts them with a Job.
   create: true
 
-# The values that spec.nodeType accepts, with the CPU and memory of a data member for each.
+# The values that spec.nodeType accepts, with the CPU and memory of a data member for each. A type with a capacity
+# enables data tiering.
 nodeTypes:
   # A data member with 250m of CPU and 1400 MiB of memory.
   db.t4g.small: {cpu: 250m, memory: 1400Mi}
@@ -56,6 +57,10 @@ nodeTypes:
   db.r6g.4xlarge: {cpu: "16", memory: 105Gi}
   # A data member with 32 CPUs and 209 GiB of memory.
   db.r6g.8xlarge: {cpu: "32", memory: 209Gi}
+  # A data member with 4 CPUs, 26 GiB of memory and data tiering up to 125 GiB.
+  db.r6gd.xlarge: {cpu: "4", memory: 26Gi, capacity: 125Gi}
+  # A data member with 8 CPUs, 52 GiB of memory and data tiering up to 250 GiB.
+  db.r6gd.2xlarge: {cpu: "8", memory: 52Gi, capacity: 250Gi}
   # A data member with 2 CPUs and 13 GiB of memory.
   db.r7g.large: {cpu: "2", memory: 13Gi}
   # A data member with 4 CPUs and 26 GiB of memory.

@@ -16,6 +16,7 @@ import {
 } from './point-in-time.ts';
 import { orEmpty, rule, transition } from './schema/rules.ts';
 import type { Rule } from './schema/rules.ts';
+import { dataTieringRules } from './tiering/rules.ts';
 
 /** The maximum number of data members across all shards. MemoryDB has the same limit. */
 export const MAX_DATA_MEMBERS = 500;
@@ -348,5 +349,6 @@ export const memoryClusterRules: readonly Rule<MemoryClusterSpec>[] = [
   ...stateRules,
   ...externalRules,
   ...followRules,
+  ...dataTieringRules,
   ...transitions,
 ];

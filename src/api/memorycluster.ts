@@ -5,7 +5,6 @@
 import { ENGINE_VERSIONS } from '#base/engine-version.ts';
 import { backupPods } from './backup-pods.ts';
 import { backupLocation } from './backups.ts';
-import { dataTiering } from './data-tiering.ts';
 import { external } from './external.ts';
 import { follow } from './follow/spec.ts';
 import { pointInTimeRecovery, targetFields } from './point-in-time.ts';
@@ -34,6 +33,7 @@ import {
   text,
 } from './schema/schema.ts';
 import type { ValueOf } from './schema/schema.ts';
+import { dataTiering } from './tiering/spec.ts';
 
 export const DEFAULT_STORAGE_SIZE = '1Gi';
 
@@ -58,7 +58,7 @@ const memoryDbFields = {
   ),
   nodeType: defaulted(
     text(
-      'The size of the data members, as a name from the chart value nodeTypes. Ignored if ' +
+      'The size of the data members, as a name from the chart value nodeTypes. A type with a capacity enables data tiering. Ignored if ' +
         'resources is set.',
       { maxLength: 63, pattern: '^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$' },
     ),

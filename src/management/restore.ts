@@ -147,7 +147,7 @@ async function baseSpec(
   }
   return {
     spec: knownSpec,
-    note: `the default spec because ${origin} no longer exists: default memory and volume sizes, cluster mode, no encryption at rest, no nightly backups`,
+    note: `the default spec because ${origin} no longer exists: default memory and volume sizes, cluster mode, no data tiering, no encryption at rest, no nightly backups`,
   };
 }
 

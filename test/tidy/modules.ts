@@ -207,6 +207,7 @@ export const MODULES: Record<string, Module> = {
     may: [
       '#api',
       '#base',
+      '#control/tiering/volume.ts',
       '#control/topology',
       '#protocol/backup',
       '#protocol/config',
@@ -241,6 +242,7 @@ export const MODULES: Record<string, Module> = {
     ],
   },
   'src/control/status': { pure: true, may: ['#api', '#control/topology', '#protocol/admin'] },
+  'src/control/tiering': { pure: true, may: ['#api', '#control/resources', '#protocol/config'] },
   'src/control/topology': {
     pure: true,
     may: [
@@ -271,6 +273,7 @@ export const MODULES: Record<string, Module> = {
       '#api',
       '#base',
       '#control/resources',
+      '#control/tiering',
       '#control/topology',
       '#kube',
       '#management',
@@ -300,6 +303,7 @@ export const MODULES: Record<string, Module> = {
       '#control/shards',
       '#control/snapshot',
       '#control/status',
+      '#control/tiering',
       '#control/topology',
       '#kube/errors.ts',
       '#kube/kinds.ts',
@@ -366,6 +370,7 @@ export const MODULES: Record<string, Module> = {
       '#control/shards',
       '#control/snapshot',
       '#control/status',
+      '#control/tiering',
       '#control/topology',
       '#kube',
       '#operator',

@@ -1,4 +1,5 @@
 /** Describes the regular expressions of string fields in words, for the reference of the custom resources. */
+import { QUANTITY_PATTERN } from '#api/schema/quantity.ts';
 
 const TIME = '([01][0-9]|2[0-3]):[0-5][0-9]';
 const DAY_TIME = `(mon|tue|wed|thu|fri|sat|sun):${TIME}`;
@@ -11,6 +12,7 @@ const DESCRIPTIONS: ReadonlyMap<string, string> = new Map([
   ['[a-z0-9]([-a-z0-9.]*[a-z0-9])?', 'Kubernetes object name'],
   ['[a-z]([-a-z0-9]*[a-z0-9])?', 'DNS label that starts with a letter'],
   ['([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]', 'Kubernetes label value'],
+  [QUANTITY_PATTERN.slice(1, -1), 'quantity'],
   ['[-._a-zA-Z0-9]+', 'letters, digits, `-`, `_` and `.`'],
   ['[a-zA-Z0-9][-._a-zA-Z0-9]*', 'a letter or digit followed by letters, digits, `-`, `_` and `.`'],
   ['[_a-zA-Z][_a-zA-Z0-9]*', 'a letter or `_` followed by letters, digits and `_`'],

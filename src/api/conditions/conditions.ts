@@ -84,7 +84,7 @@ export const CLUSTER_CONDITIONS = {
         'Set it back to the version in the message, or higher.',
       ],
       ImageTooOld: [
-        '`engineVersion` was raised to a version that the image of the members does not support, or that no member of this image has confirmed yet.',
+        '`engineVersion` was raised to a version that the image of the members does not support, or that no member of this image has confirmed yet. Or the image lacks data tiering.',
         'Upgrade the members with `holdfast apply-now` or a newer `image`. The version then applies automatically.',
       ],
       ShrinkRefused: [
@@ -128,7 +128,7 @@ export const CLUSTER_CONDITIONS = {
         'Wait for the operation in the message. If a member is too old, upgrade the cluster to the newest image.',
       ],
       DataTooLarge: [
-        '`numShards`, `resources` or `nodeType` was lowered, and the data does not fit in the remaining memory.',
+        '`numShards`, `resources` or `nodeType` was lowered, and the data does not fit in the remaining memory. With data tiering, this also applies to the data that cannot spill and to the capacity.',
         'Request more memory or shards, or delete data. The message has the sizes.',
       ],
       ParameterInvalid: [

@@ -5,6 +5,7 @@
  */
 import { FOLLOW_SAMPLES } from './follow-samples.ts';
 import { RECOVERY_SAMPLES } from './recovery-samples.ts';
+import { TIERING_SAMPLES } from './tiering-samples.ts';
 import { BUCKET, CLAIM, type RuleSample, type Spec, VALID_SAMPLES } from './valid-samples.ts';
 
 const NODE_PORT = { type: 'NodePort' };
@@ -432,6 +433,7 @@ export const RULE_SAMPLES: readonly RuleSample[] = [
   ...ruleBroken,
   ...RECOVERY_SAMPLES,
   ...FOLLOW_SAMPLES,
+  ...TIERING_SAMPLES,
 ];
 
 function cluster(title: string, spec: Spec, refusedBy: string, field: string): RuleSample {

@@ -28,6 +28,17 @@ async function failure(promise: Promise<unknown>): Promise<CommandError> {
   return error;
 }
 
+test('a member with data tiering shows its resident and cold bytes', async () => {
+  kube.putCluster();
+  const tier = (limit: number): string =>
+    `holdfast_tier_resident_limit_bytes ${limit}\nholdfast_tier_resident_bytes 131072\nholdfast_tier_cold_bytes 393216\n`;
+  kube.metrics.set('shop-0001-001-0', metrics('primary', 524288, tier(262144)));
+  kube.metrics.set('shop-0001-002-0', metrics('replica', 262144, tier(0)));
+  const { stdout } = await kube.run(status, ['shop']);
+  expect(stdout).toContain('512 KiB of 1.0 MiB (50%): 128 KiB resident, 384 KiB cold\n');
+  expect(stdout).toContain('256 KiB of 1.0 MiB (25%)\n');
+});
+
 test('a healthy cluster is printed as a tree of shards and members, with exit code 0', async () => {
   kube.putCluster();
   const lag = 'holdfast_replication_lag_entries{peer="shop-0001-002"} 3\n';

@@ -84,7 +84,11 @@ function stateColor({ state, trouble }: MemberView, styles: Styles): (text: stri
 }
 
 function memberCells(member: MemberView): string[] {
-  const { lagEntries: lag, memoryBytes: memory, maxmemoryBytes: most } = member;
+  const { lagEntries: lag, memoryBytes: memory, maxmemoryBytes: most, tier } = member;
+  const parts =
+    tier === undefined
+      ? ''
+      : `: ${size(tier.residentBytes)} resident, ${size(tier.coldBytes)} cold`;
   const percent = memory === null || most === null ? 0 : Math.round((memory / most) * 100);
   return [
     member.name,
@@ -93,7 +97,7 @@ function memberCells(member: MemberView): string[] {
     member.state,
     memory === null
       ? ''
-      : `${size(memory)}${most === null ? '' : ` of ${size(most)} (${percent}%)`}`,
+      : `${size(memory)}${most === null ? '' : ` of ${size(most)} (${percent}%)`}${parts}`,
     lag === null
       ? ''
       : lag === 0

@@ -3,10 +3,10 @@
  * change is rejected, the applied capacity stays. Pure.
  */
 import type { CLUSTER_CONDITIONS, ReasonOf } from '#api/conditions/conditions.ts';
-import { MAX_CAPACITY_BYTES, MIN_CAPACITY_BYTES } from '#api/data-tiering.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { DEFAULT_STORAGE_SIZE, type MemoryClusterSpec } from '#api/memorycluster.ts';
 import { formatBytes, parseQuantity } from '#api/schema/quantity.ts';
+import { isCapacityInRange } from '#api/tiering/rules.ts';
 import { memoryLimitFor } from '#protocol/config/budget.ts';
 import {
   capacityBytesOf,
@@ -103,7 +103,7 @@ function refusalOf(
     return { reason: 'ShrinkRefused', message: `${stays}it cannot shrink to ${capacity}` };
   }
   // The schema does not cover the capacity of a node type.
-  if (bytes < MIN_CAPACITY_BYTES || bytes > MAX_CAPACITY_BYTES) {
+  if (!isCapacityInRange(bytes)) {
     const message = `${stays}a capacity of ${capacity} is not between 1Gi and 256Gi`;
     return { reason: 'CapacityRefused', message };
   }

@@ -19,6 +19,19 @@ test('fewer shards or smaller members must hold all the data with 20% to spare',
   );
 });
 
+test('with data tiering, fewer shards must also have memory for the data that cannot spill', () => {
+  const tiered = (ineligible: number) =>
+    filled(300, 300).map((one) => ({
+      ...one,
+      maxResidentBytes: 200 * MIB,
+      ineligibleBytes: ineligible * MIB,
+    }));
+  expect(whyTooFew(tiered(80), 1)).toBe('');
+  expect(whyTooFew(tiered(81), 1)).toBe(
+    'up to 162Mi of data cannot spill, and 1 shards have memory for 160Mi (80 % of the resident limit, 200Mi each)',
+  );
+});
+
 test('more shards are recommended above 70%, fewer if those would be at most half full, and the result is stable', () => {
   expect(wantedShards(filled(700, 700))).toBe(2);
   expect(wantedShards(filled(900, 700))).toBe(3);

@@ -4,7 +4,10 @@
  */
 import type { MemberStatus } from '#protocol/admin/wire.ts';
 
-type Fill = Pick<MemberStatus, 'memoryBytes' | 'maxmemoryBytes'>;
+type Fill = Pick<
+  MemberStatus,
+  'memoryBytes' | 'maxmemoryBytes' | 'maxResidentBytes' | 'ineligibleBytes'
+>;
 
 const MAX_FILLED = 0.8;
 /** More shards are recommended above this usage. Fewer are recommended only if they would be at most half full. */
@@ -15,9 +18,31 @@ const HALF_FULL = 0.5;
 export function whyTooFew(primaries: readonly Fill[], count: number): string {
   const { used, least } = sumOf(primaries);
   const capacity = Math.floor(least * count * MAX_FILLED);
-  if (least === 0 || used <= capacity) return '';
+  if (least === 0) return '';
+  if (used <= capacity) return whyTooFewForIneligible(primaries, count);
   const ofEach = `${MAX_FILLED * 100} % of maxmemory, ${mib(least)} each`;
   return `the data takes ${mib(used)}, and ${count} shards have room for ${mib(capacity)} (${ofEach})`;
+}
+
+function whyTooFewForIneligible(primaries: readonly Fill[], count: number): string {
+  const used = primaries.reduce((sum, { ineligibleBytes = 0 }) => sum + ineligibleBytes, 0);
+  const least = Math.min(...primaries.map(({ maxResidentBytes = 0 }) => maxResidentBytes));
+  const capacity = Math.floor(least * count * MAX_FILLED);
+  if (least === 0 || used <= capacity) return '';
+  const ofEach = `${MAX_FILLED * 100} % of the resident limit, ${mib(least)} each`;
+  return `up to ${mib(used)} of data cannot spill, and ${count} shards have memory for ${mib(capacity)} (${ofEach})`;
+}
+
+/** With data tiering, returns why the data that cannot spill exceeds this resident limit, or '' if it fits. */
+export function whyTooSmallForIneligible(
+  members: readonly Fill[],
+  maxResidentBytes: number,
+): string {
+  const used = Math.max(0, ...members.map(({ ineligibleBytes = 0 }) => ineligibleBytes));
+  const capacity = Math.floor(maxResidentBytes * MAX_FILLED);
+  if (used <= capacity) return '';
+  const ofIt = `${MAX_FILLED * 100} % of the resident limit, ${mib(maxResidentBytes)}`;
+  return `a shard has up to ${mib(used)} of data that cannot spill, and a member would have memory for ${mib(capacity)} (${ofIt})`;
 }
 
 /** Returns why a shard's data does not fit into members with this `maxmemory`, or '' if all data fits. */

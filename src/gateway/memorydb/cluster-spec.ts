@@ -8,8 +8,9 @@ import type { MemoryCluster } from '#api/kinds.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { invalidCombination, invalidValue } from '#gateway/protocol/fault.ts';
 import type { Call, Checked } from '#gateway/service.ts';
-import { planMemory } from '#control/resources/memory.ts';
+import { planMemory, tieredStorageBytes } from '#control/resources/memory.ts';
 import { windowMinutes } from '#control/topology/windows.ts';
+import { whyTieringForbids } from './cluster-view.ts';
 import { checkEngine } from './engines.ts';
 import { getLive, nameOf, stateFault } from './objects.ts';
 import { refuseUnsupported } from './unsupported.ts';
@@ -24,6 +25,8 @@ export async function specOfNewCluster(call: Call, input: CreateRequest): Promis
   const { SubnetGroupName, NumShards } = input;
   const common = await commonFields(call, input, undefined);
   const { numShards, ...source } = await restoreFields(call, input);
+  const size = volumeSize(call, input.NodeType, '0');
+  checkDataTiering(call, input.NodeType, input.DataTiering);
   return {
     ...common,
     ...source,
@@ -33,10 +36,7 @@ export async function specOfNewCluster(call: Call, input: CreateRequest): Promis
     port: input.Port,
     tlsEnabled: input.TLSEnabled,
     autoMinorVersionUpgrade: input.AutoMinorVersionUpgrade,
-    storage: {
-      size: volumeSize(call, input.NodeType, '0'),
-      reclaimPolicy: call.backend.reclaimPolicy,
-    },
+    storage: { size, reclaimPolicy: call.backend.reclaimPolicy },
   };
 }
 
@@ -70,13 +70,17 @@ export async function specPatch(
 function changedVolumeSize(
   call: Call,
   nodeType: string,
-  { metadata, spec, status }: MemoryCluster,
+  cluster: MemoryCluster,
 ): string | undefined {
+  const { metadata, spec, status } = cluster;
   const isObserved = status?.observedGeneration === metadata.generation;
   const current = (isObserved ? status?.effective?.storageSize : undefined) ?? spec.storage.size;
-  return (
-    volumeSize(call, nodeType, current) ?? (current === spec.storage.size ? undefined : current)
-  );
+  const size = volumeSize(call, nodeType, current);
+  const why = whyTieringForbids(call, cluster, nodeType);
+  if (why !== '') throw invalidCombination(why);
+  // An explicit capacity does not depend on the node type, and neither do its volumes.
+  if (spec.dataTiering !== undefined) return undefined;
+  return size ?? (current === spec.storage.size ? undefined : current);
 }
 
 async function commonFields(
@@ -134,6 +138,19 @@ function checkWindow(
   return window;
 }
 
+/** Requires `DataTiering` exactly for the node types that have a capacity. */
+function checkDataTiering({ backend: { tables } }: Call, nodeType: string, isAsked = false): void {
+  const types = Object.entries(tables?.nodeTypes ?? {});
+  const tiered = types.flatMap(([name, { capacity }]) => (capacity === undefined ? [] : [name]));
+  if (tiered.includes(nodeType) === isAsked) return;
+  if (!isAsked) throw invalidCombination(`the node type ${nodeType} requires DataTiering`);
+  throw invalidCombination(
+    tables === null
+      ? 'DataTiering needs node types, which local mode lacks: set spec.dataTiering in a manifest'
+      : `DataTiering requires a node type with a capacity in the chart value nodeTypes: ${tiered.join(', ') || 'there is none'}`,
+  );
+}
+
 /** Returns the volume size that the node type needs, or undefined if `current` is enough. */
 function volumeSize(
   { backend: { tables } }: Call,
@@ -149,8 +166,11 @@ function volumeSize(
     );
   }
   const currentBytes = parseQuantity(current) ?? 0;
-  const limitBytes = parseQuantity(tables.nodeTypes[nodeType].memory) ?? 0;
-  const { wantedStorageBytes } = planMemory(limitBytes, currentBytes);
+  const { memory, capacity } = tables.nodeTypes[nodeType];
+  const wantedStorageBytes =
+    capacity === undefined
+      ? planMemory(parseQuantity(memory) ?? 0, currentBytes).wantedStorageBytes
+      : tieredStorageBytes(parseQuantity(capacity) ?? 0);
   return currentBytes >= wantedStorageBytes
     ? undefined
     : `${Math.ceil(wantedStorageBytes / GIB)}Gi`;

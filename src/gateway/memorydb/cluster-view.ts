@@ -8,6 +8,8 @@ import type { MemberStatus, ShardStatus } from '#api/memorycluster-status.ts';
 import { defaultGroupName, isBuiltInParameterGroup } from '#api/parameter-group.ts';
 import { DEFAULT_SUBNET_GROUP } from '#api/subnet-group.ts';
 import type { Call } from '#gateway/service.ts';
+import { capacityBytesOf } from '#control/resources/memory.ts';
+import { effectiveCapacity, withNodeTypeCapacity } from '#control/tiering/decide.ts';
 import { arnOf } from './arn.ts';
 import { familyOf } from './engines.ts';
 import { isDeleting, isObserved, list, nameOf } from './objects.ts';
@@ -70,13 +72,35 @@ export function configurationOf(call: Call, cluster: MemoryCluster): aws.Cluster
   };
 }
 
-function nodeTypeOf({ backend }: Call, { spec }: MemoryCluster, appliedMemory?: string): string {
+function nodeTypeOf(call: Call, cluster: MemoryCluster, appliedMemory?: string): string {
+  const [{ backend }, { spec }] = [call, cluster];
   if (spec.nodeType === '' || spec.resources.limits.memory !== undefined) return 'custom';
   if (appliedMemory === undefined || backend.tables === null) return spec.nodeType;
   const names = Object.entries(backend.tables.nodeTypes).flatMap(([name, { memory }]) =>
-    memory === appliedMemory ? [name] : [],
+    memory === appliedMemory && whyTieringForbids(call, cluster, name) === '' ? [name] : [],
   );
   return names.includes(spec.nodeType) ? spec.nodeType : (names.at(0) ?? 'custom');
+}
+
+/** Returns the cluster's capacity in bytes; 0 without data tiering. A rejected change does not count. */
+export function capacityOf({ backend }: Call, { spec, status }: MemoryCluster): number {
+  const nodeTypes = backend.tables?.nodeTypes ?? {};
+  return (
+    effectiveCapacity(status?.effective) ?? capacityBytesOf(withNodeTypeCapacity(spec, nodeTypes))
+  );
+}
+
+/** Returns why data tiering forbids this node type for the cluster, or ''. */
+export function whyTieringForbids(call: Call, cluster: MemoryCluster, nodeType: string): string {
+  const nodeTypes = call.backend.tables?.nodeTypes ?? {};
+  const from = capacityOf(call, cluster);
+  const to = capacityBytesOf(withNodeTypeCapacity({ ...cluster.spec, nodeType }, nodeTypes));
+  if (from > 0 !== to > 0) {
+    return `the node type ${nodeType} would change DataTiering: restore a snapshot into a new cluster instead`;
+  }
+  return to < from
+    ? `the node type ${nodeType} has less capacity, and the capacity cannot shrink`
+    : '';
 }
 
 /** Describes the clusters, and compares each with the current version of its parameter group. */
@@ -123,7 +147,7 @@ export function describeCluster(call: Call, cluster: MemoryCluster): aws.Cluster
     ARN: arnOf(call, cluster),
     ACLName: spec.aclName,
     AutoMinorVersionUpgrade: spec.autoMinorVersionUpgrade,
-    DataTiering: 'false',
+    DataTiering: capacityOf(call, cluster) > 0 ? 'true' : 'false',
     NetworkType: spec.service.ipFamilyPolicy === 'RequireDualStack' ? 'dual_stack' : 'ipv4',
     IpDiscovery: 'ipv4',
   };

@@ -16,6 +16,7 @@ import {
   describeClusters,
   hasPendingFailover,
   nodesOf,
+  whyTieringForbids,
 } from './cluster-view.ts';
 import {
   alreadyExists,
@@ -131,12 +132,15 @@ export const CLUSTER_OPERATIONS = {
     input: Checked<aws.ListAllowedNodeTypeUpdatesRequest>,
     call: Call,
   ): Promise<aws.ListAllowedNodeTypeUpdatesResponse> {
-    const { spec } = await get(call, KIND, input.ClusterName);
+    const cluster = await get(call, KIND, input.ClusterName);
+    const { spec } = cluster;
     const nodeTypes = call.backend.tables?.nodeTypes ?? {};
     const resources = dataResources(spec, nodeTypes);
     const currentBytes = 'refused' in resources ? 0 : (parseQuantity(resources.limits.memory) ?? 0);
     const { ScaleUpNodeTypes = [], ScaleDownNodeTypes = [] } = Object.groupBy(
-      Object.keys(nodeTypes).filter((name) => name !== spec.nodeType),
+      Object.keys(nodeTypes).filter(
+        (name) => name !== spec.nodeType && whyTieringForbids(call, cluster, name) === '',
+      ),
       (name) =>
         (parseQuantity(nodeTypes[name].memory) ?? 0) < currentBytes
           ? 'ScaleDownNodeTypes'

@@ -39,7 +39,7 @@ test.each([
   [{ ParameterGroupName: 'x' }, 'ParameterGroupNotFoundFault'],
   [{ SnapshotName: 'x' }, 'SnapshotNotFoundFault'],
   [{ KmsKeyId: 'key' }, 'does not support KmsKeyId'],
-  [{ DataTiering: true }, 'does not support DataTiering'],
+  [{ DataTiering: true }, 'DataTiering requires a node type'],
   [{ Engine: 'Valkey', EngineVersion: '6.2' }, 'unknown engine version'],
   [{ NumShards: 0 }, 'numShards'],
   [{ MaintenanceWindow: 'sun:05:00-sun:05:30' }, 'at least one hour'],

@@ -1,6 +1,6 @@
 /** Serves the operations on snapshots. As in MemoryDB, deleting a snapshot deletes its backup. */
 import type * as aws from '@aws-sdk/client-memorydb';
-import type { Snapshot } from '#api/kinds.ts';
+import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import { ANNOTATIONS, FINALIZERS } from '#api/names.ts';
 import { roundBytes } from '#api/schema/quantity.ts';
 import { invalidValue } from '#gateway/protocol/fault.ts';
@@ -9,7 +9,7 @@ import type { Call, Checked } from '#gateway/service.ts';
 import { checkBackup } from '#management/backup.ts';
 import { arnOf } from './arn.ts';
 import { backupLocation, otherBucket } from './cluster-spec.ts';
-import { clusterState, configurationOf } from './cluster-view.ts';
+import { capacityOf, clusterState, configurationOf } from './cluster-view.ts';
 import {
   create,
   getLive,
@@ -47,10 +47,13 @@ export const SNAPSHOT_OPERATIONS = {
       spec: { clusterName: nameOf(cluster), deletionPolicy: 'Delete' },
       tags: input.Tags,
       annotations: {
-        [ANNOTATIONS.awsConfiguration]: JSON.stringify(configurationOf(call, cluster)),
+        [ANNOTATIONS.awsConfiguration]: JSON.stringify({
+          ...configurationOf(call, cluster),
+          DataTiering: tieringOf(call, cluster),
+        }),
       },
     });
-    return { Snapshot: describe(call, snapshot) };
+    return { Snapshot: describe(call, snapshot, []) };
   },
 
   /** With `TargetBucket`, the copy is also exported as an RDB file, and stays in the bucket after DeleteSnapshot. */
@@ -65,14 +68,15 @@ export const SNAPSHOT_OPERATIONS = {
       input.TargetBucket === undefined
         ? { backups: backupLocation(call, source.status?.backups), deletionPolicy: 'Delete' }
         : { backups: otherBucket(call, 'TargetBucket', input.TargetBucket), rdb: true };
-    const configuration = describe(call, source).ClusterConfiguration;
+    const described = describe(call, source, await list(call, 'MemoryCluster'));
+    const configuration = { ...described.ClusterConfiguration, DataTiering: described.DataTiering };
     const copy = await create(call, 'Snapshot', {
       name: input.TargetSnapshotName,
       spec: { copyOf: nameOf(source), ...target },
       tags: input.Tags,
       annotations: { [ANNOTATIONS.awsConfiguration]: JSON.stringify(configuration) },
     });
-    return { Snapshot: describe(call, copy) };
+    return { Snapshot: describe(call, copy, []) };
   },
 
   async DeleteSnapshot(
@@ -81,7 +85,8 @@ export const SNAPSHOT_OPERATIONS = {
   ): Promise<aws.DeleteSnapshotResponse> {
     const snapshot = await getWritable(call, 'Snapshot', input.SnapshotName);
     const name = nameOf(snapshot);
-    const restores = (await list(call, 'MemoryCluster')).filter(
+    const clusters = await list(call, 'MemoryCluster');
+    const restores = clusters.filter(
       (one) =>
         [one.spec.snapshotName, one.spec.restoreFrom?.snapshotName].includes(name) &&
         clusterState(one) === 'creating',
@@ -98,7 +103,7 @@ export const SNAPSHOT_OPERATIONS = {
         finalizer: FINALIZERS.objectStore,
       }));
     }
-    return { Snapshot: describe(call, await remove(call, snapshot)) };
+    return { Snapshot: describe(call, await remove(call, snapshot), clusters) };
   },
 
   async DescribeSnapshots(
@@ -107,8 +112,9 @@ export const SNAPSHOT_OPERATIONS = {
   ): Promise<aws.DescribeSnapshotsResponse> {
     const { ClusterName, SnapshotName, Source, ShowDetail } = input;
     if (Source && !SOURCES.has(Source)) throw invalidValue('Source must be manual or automated');
+    const clusters = await list(call, 'MemoryCluster');
     const matching = (await list(call, 'Snapshot', SnapshotName))
-      .map((snapshot) => describe(call, snapshot, ShowDetail))
+      .map((snapshot) => describe(call, snapshot, clusters, ShowDetail))
       .filter((one) => !Source || one.Source === SOURCES.get(Source))
       .filter(
         (one) => !ClusterName || one.ClusterConfiguration?.Name === ClusterName.toLowerCase(),
@@ -124,9 +130,26 @@ export function snapshotState(snapshot: Snapshot): string {
   return phase === 'pending' ? 'creating' : phase;
 }
 
-function describe(call: Call, snapshot: Snapshot, withShards = false): aws.Snapshot {
+function tieringOf(call: Call, cluster: MemoryCluster | undefined): aws.DataTieringStatus {
+  return cluster !== undefined && capacityOf(call, cluster) > 0 ? 'true' : 'false';
+}
+
+/** @param clusters a snapshot that the gateway did not create reports the `DataTiering` of its cluster among these. */
+function describe(
+  call: Call,
+  snapshot: Snapshot,
+  clusters: readonly MemoryCluster[],
+  withShards = false,
+): aws.Snapshot {
   const { metadata, spec, status } = snapshot;
-  const recorded: aws.ClusterConfiguration = jsonAnnotation(metadata, ANNOTATIONS.awsConfiguration);
+  const { DataTiering, ...recorded }: aws.ClusterConfiguration & Pick<aws.Snapshot, 'DataTiering'> =
+    jsonAnnotation(metadata, ANNOTATIONS.awsConfiguration);
+  const clusterId = status?.manifest?.split('/').at(1);
+  const origin = clusters.find((one) =>
+    clusterId === undefined
+      ? nameOf(one) === spec.clusterName
+      : one.status?.clusterId === clusterId,
+  );
   const shards = status?.shards.map(({ name, sizeBytes }) => ({
     Name: name,
     Size: roundBytes(sizeBytes),
@@ -143,6 +166,6 @@ function describe(call: Call, snapshot: Snapshot, withShards = false): aws.Snaps
       NumShards: shards?.length || recorded.NumShards,
       Shards: withShards ? shards : undefined,
     },
-    DataTiering: 'false',
+    DataTiering: DataTiering ?? tieringOf(call, origin),
   };
 }

@@ -17,7 +17,6 @@ const UNSUPPORTED_PARAMETERS = [
   ],
   ['SnsTopicArn', '', NO_TOPICS],
   ['SnsTopicStatus', 'inactive', NO_TOPICS],
-  ['DataTiering', false, 'all data is kept in memory'],
   ['MultiRegionClusterName', '', NO_REGIONS],
   ['NetworkType', 'ipv4', NO_IP_CHOICE],
   ['IpDiscovery', 'ipv4', NO_IP_CHOICE],

@@ -9,7 +9,7 @@ import type { ConditionValue } from '#api/schema/blocks.ts';
 import { withOutageFirst } from './causes.ts';
 import { followView, type FollowView, isFollowing } from './following.ts';
 import { fullMemory, nearlyFullDisks, nearlyFullMemory, slowDisks } from './metric-findings.ts';
-import type { MemberMetrics } from './metrics.ts';
+import type { MemberMetrics, TierUsage } from './metrics.ts';
 import type { PodView } from './pods.ts';
 import { archiveView, type ArchiveView } from './recovery/archive.ts';
 
@@ -64,6 +64,8 @@ export interface MemberView {
   readonly memoryBytes: number | null;
   /** Null if unknown or unlimited. */
   readonly maxmemoryBytes: number | null;
+  /** Only with data tiering. */
+  readonly tier?: TierUsage;
   /** The problem with the member's pod or disk, or '' if there is none. */
   readonly trouble: string;
 }
@@ -393,6 +395,7 @@ function shardView(shard: ShardStatus, { pods, metrics }: ObservedCluster): Shar
         lagEntries: member.state === 'unreachable' ? null : (lag[member.name] ?? null),
         memoryBytes: isData && found !== undefined ? found.memoryBytes : null,
         maxmemoryBytes: isData && limit > 0 ? limit : null,
+        ...(found?.tier && { tier: found.tier }),
         // The pod status does not report a full disk.
         trouble: missing
           ? 'it has no pod'

@@ -8,7 +8,7 @@ const NEARLY_FULL_FRACTION = 0.1;
 const MEMORY = {
   condition: 'Memory',
   remedy:
-    'Raise the memory limit and storage.size, add shards, delete keys, or set a maxmemory-policy that evicts keys.',
+    'Raise the memory limit (with data tiering, the capacity) and storage.size, add shards, delete keys, or set a maxmemory-policy that evicts keys.',
 };
 
 /** Lists the primaries without eviction whose used fraction of `maxmemory` is in [from, to). */

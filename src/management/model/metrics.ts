@@ -24,6 +24,12 @@ export function parseSamples(text: string): readonly Sample[] {
   });
 }
 
+/** The parts of a member's data that are in memory and in the tier file. */
+export interface TierUsage {
+  readonly residentBytes: number;
+  readonly coldBytes: number;
+}
+
 /** The metrics that the cluster and load views use. */
 export interface MemberMetrics {
   readonly role: string;
@@ -31,6 +37,8 @@ export interface MemberMetrics {
   readonly memoryBytes: number;
   /** 0 means no limit. */
   readonly maxmemoryBytes: number;
+  /** Only with data tiering. */
+  readonly tier?: TierUsage;
   /** True if the member evicts keys at its limit, instead of rejecting writes. */
   readonly evicts: boolean;
   readonly keys: number;
@@ -62,6 +70,9 @@ export function parseMemberMetrics(text: string): MemberMetrics {
     term: sum('raft_term'),
     memoryBytes: sum('memory_used_bytes'),
     maxmemoryBytes: sum('maxmemory_bytes'),
+    ...(sum('tier_resident_limit_bytes') > 0 && {
+      tier: { residentBytes: sum('tier_resident_bytes'), coldBytes: sum('tier_cold_bytes') },
+    }),
     evicts: sum('eviction_enabled') === 1,
     keys: sum('keys'),
     connections: sum('connections'),

@@ -48,6 +48,8 @@ const STATUS: MemberStatus = {
   isBuildingIndexes: false,
   searchIndexBytes: 0,
   maxmemoryBytes: 0,
+  maxResidentBytes: 0,
+  ineligibleBytes: 0,
   clientHost: 'shop-0001-001',
   external: { listenPort: 0, error: '', certifiedNames: [], address: null },
   certificates: { clientNotAfter: '', peerNotAfter: '' },

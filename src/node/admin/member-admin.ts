@@ -123,6 +123,7 @@ export class MemberAdmin implements AdminHandler {
     const { member, record, damage } = node;
     const raft = member?.raft;
     const { epoch, isFollowing } = member?.host.following.mode ?? NEVER_FOLLOWED;
+    const tier = member?.keyspace.tier?.statistics;
     return {
       member: node.name,
       memberId: node.memberId,
@@ -163,6 +164,9 @@ export class MemberAdmin implements AdminHandler {
       isBuildingIndexes: member?.host.search.isBuildingIndexes ?? false,
       searchIndexBytes: member?.keyspace.searchIndexBytes ?? 0,
       maxmemoryBytes: node.maxmemoryBytes,
+      maxResidentBytes: tier?.limitBytes ?? 0,
+      ineligibleBytes:
+        tier === undefined ? 0 : (tier.coldKeys > 0 && tier.ineligibleBytes) || tier.hotBytes,
       clientHost: node.clientHost,
       external: node.external,
       certificates: node.certificates,

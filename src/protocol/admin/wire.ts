@@ -78,6 +78,13 @@ export interface MemberStatus {
   /** The part of {@link memoryBytes} that search indexes take. Earlier versions omit this field. */
   readonly searchIndexBytes?: number;
   readonly maxmemoryBytes: number;
+  /**
+   * The limit on the data in memory, after the tier's buffers; 0 without data tiering. Versions that lack data tiering
+   * omit this field.
+   */
+  readonly maxResidentBytes?: number;
+  /** The memory that cannot spill; 0 without data tiering. Until spills have measured it, all resident data counts. */
+  readonly ineligibleBytes?: number;
   /** The host name advertised to clients; '' if the member is not advertised. */
   readonly clientHost?: string;
   /** Versions without external access omit it. */

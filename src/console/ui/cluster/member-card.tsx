@@ -25,7 +25,7 @@ function lagText({ state, lagEntries }: MemberView): string {
 }
 
 export function MemberCard({ member }: { member: MemberView }): ReactNode {
-  const { name, role, zone, memoryBytes, maxmemoryBytes } = member;
+  const { name, role, zone, memoryBytes, maxmemoryBytes, tier } = member;
   const percent =
     memoryBytes === null || maxmemoryBytes === null ? null : (100 * memoryBytes) / maxmemoryBytes;
   return (
@@ -56,8 +56,13 @@ export function MemberCard({ member }: { member: MemberView }): ReactNode {
           size="xs"
           value={percent}
           color={percent >= NEARLY_FULL_PERCENT ? 'red' : undefined}
-          aria-label="Memory used"
+          aria-label={tier === undefined ? 'Memory used' : 'Capacity used'}
         />
+      )}
+      {tier !== undefined && (
+        <Text size="xs" c="dimmed">
+          {size(tier.residentBytes)} resident, {size(tier.coldBytes)} cold
+        </Text>
       )}
       {member.trouble !== '' && (
         <Text size="xs" c="var(--mantine-color-error)" className="user-text">

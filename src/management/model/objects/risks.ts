@@ -32,6 +32,7 @@ const RISKS: Readonly<Partial<Record<Kind, readonly Risk[]>>> = {
     ['transactionLog.copies', mayShrink, 'With fewer log copies, a shard survives fewer failures.'],
     ['resources.limits.memory', mayShrink, 'Members restart. The data must fit in the new memory.'],
     ['nodeType', changes, 'Members restart. The data must fit in the new node type.'],
+    ['dataTiering.capacity', changes, 'Members restart. The capacity cannot be lowered again.'],
     ['durability', becomes('async'), 'A failure can lose acknowledged writes.'],
     ['aclName', becomes(OPEN_ACCESS), OPEN_ACCESS_RISK],
     ['aclName', (_, after) => after !== OPEN_ACCESS, 'Only the users of the new ACL keep access.'],

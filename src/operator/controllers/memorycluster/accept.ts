@@ -14,13 +14,15 @@ import type { KubeObject } from '#kube/object.ts';
 import { splitNames } from '#control/resources/certificate-names.ts';
 import { ENCRYPTION_VOLUME } from '#control/resources/member.ts';
 import {
+  capacityBytesOf,
   dataResources,
   logResources,
   planMemory,
+  residentBytesFor,
   smallestStorageBytes,
 } from '#control/resources/memory.ts';
 import type { ContainerResources } from '#control/resources/memory.ts';
-import { whyTooSmall } from '#control/topology/capacity.ts';
+import { whyTooSmall, whyTooSmallForIneligible } from '#control/topology/capacity.ts';
 import type { Member } from '#control/topology/members.ts';
 import { decideClusterMode } from '#control/topology/shard-count.ts';
 import type { ShardsDecision } from '#control/topology/shard-count.ts';
@@ -38,7 +40,7 @@ import { whyStillStandalone } from './resharding/cluster-mode.ts';
 import { decideShards } from './resharding/shard-count.ts';
 import { containerOf, keptEngineVersion } from './rollout/engine-version.ts';
 import { adoptionProblem, claimsOf, clusterIdOf } from './storage/adoption.ts';
-import { evaluateTiering } from './storage/tiering.ts';
+import { evaluateTiering, imageRefusals, whyCapacityForbids } from './storage/tiering.ts';
 import { classOf, isReplaceable, largestSize, mayHoldData } from './storage/unbound-claims.ts';
 
 export type AcceptedReason = ReasonOf<typeof CLUSTER_CONDITIONS, 'Accepted'>;
@@ -100,6 +102,7 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
     ...ofVolumes,
     ...groups.refusals,
     ...(tiering.refusal === null ? [] : [tiering.refusal]),
+    ...imageRefusals(observed, spec),
     ...evaluateShape(decision, spec, patch),
     ...(kept === null ? [] : [{ reason: kept.reason, message: kept.message }]),
     ...evaluateClusterMode(observed, built, spec, patch),
@@ -287,7 +290,7 @@ function evaluateResources(
   const why =
     sets.length === 0
       ? ''
-      : whyMemoryCannotShrink(observed, sets, data, before.limits.memory ?? '', spec);
+      : whyMemoryCannotChange(observed, sets, data, before.limits.memory ?? '', spec);
   if (why === '') return { resources: { data, log }, refusals };
   refusals.push({ reason: 'DataTooLarge', message: why });
   const kept = dataResources({ resources: before, nodeType: '' }, nodeTypes);
@@ -295,26 +298,36 @@ function evaluateResources(
 }
 
 /**
- * Returns why the memory limit cannot be lowered, or '' if it can. A lower limit that was accepted once stays accepted.
+ * Returns why the memory limit cannot be changed, or '' if it can. A lower limit that was accepted once stays accepted.
  * With an `allkeys-*` policy, memory is always full and a lower limit is a request to evict keys. A member loads all
  * keys before it evicts any, so this exception does not extend to a narrower address unit.
  */
-function whyMemoryCannotShrink(
+function whyMemoryCannotChange(
   observed: Observed,
   sets: readonly KubeObject[],
   { limits }: ContainerResources,
   before: string,
   spec: MemoryClusterSpec,
 ): string {
+  const stays = `limits.memory stays ${before}, not ${limits.memory}`;
+  const statuses = [...observed.members.values()].flatMap(({ status }) => status ?? []);
+  const capacityBytes = capacityBytesOf(spec);
+  const ofCapacity = whyCapacityForbids(
+    statuses,
+    capacityBytes,
+    bytesOf(before),
+    bytesOf(limits.memory),
+  );
+  if (ofCapacity !== '') return `${stays}: ${ofCapacity}`;
   if (bytesOf(limits.memory) >= bytesOf(before)) return '';
-  const [is, was] = [limits.memory, before].map(
-    (limit) =>
-      planMemory(bytesOf(limit), smallestStorageBytes(spec), hasWideUnits(observed)).maxmemoryBytes,
+  const [is, was] = [limits.memory, before].map((limit) =>
+    capacityBytes > 0
+      ? residentBytesFor(bytesOf(limit), capacityBytes)
+      : planMemory(bytesOf(limit), smallestStorageBytes(spec), hasWideUnits(observed))
+          .maxmemoryBytes,
   );
   const policy = spec.parameters['maxmemory-policy'] ?? '';
   if (policy.startsWith('allkeys-') && !narrowsUnit(observed, is)) return '';
-  const stays = `limits.memory stays ${before}, not ${limits.memory}`;
-  const statuses = [...observed.members.values()].flatMap(({ status }) => status ?? []);
   const unmeasured = [...observed.records.keys()].filter(
     (shard) =>
       !fitsNoNode(observed, sets, shard) &&
@@ -326,7 +339,7 @@ function whyMemoryCannotShrink(
   if (unmeasured.length > 0)
     return `${stays}: the data size of shard ${truncatedList(unmeasured)} is currently unknown`;
   if (is >= was) return '';
-  const why = whyTooSmall(statuses, is);
+  const why = (capacityBytes > 0 ? whyTooSmallForIneligible : whyTooSmall)(statuses, is);
   return why === '' ? '' : `${stays}: ${why}`;
 }
 

@@ -18,7 +18,11 @@ export function hasWideUnits({ members, previous }: Observed): boolean {
   return maxmemoryBytes === undefined || addressUnitFor(maxmemoryBytes) > 8;
 }
 
-/** Returns true if this `maxmemory` gives the members a narrower unit, which may be unable to address their data. */
-export function narrowsUnit({ previous }: Observed, maxmemoryBytes: number): boolean {
-  return addressUnitFor(maxmemoryBytes) < addressUnitFor(previous?.effective?.maxmemoryBytes ?? 0);
+/**
+ * Returns true if this `maxmemory`, or this resident limit with data tiering, gives the members a narrower unit, which
+ * may be unable to address their data.
+ */
+export function narrowsUnit({ previous }: Observed, limitBytes: number): boolean {
+  const { maxmemoryBytes = 0, maxResidentBytes = maxmemoryBytes } = previous?.effective ?? {};
+  return addressUnitFor(limitBytes) < addressUnitFor(maxResidentBytes);
 }

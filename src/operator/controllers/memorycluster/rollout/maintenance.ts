@@ -74,11 +74,15 @@ function certificateOf(set: KubeObject): string {
 }
 
 /** More memory for a full shard counts as a repair, except with an `allkeys-*` policy, where full memory is normal. */
-function relievesMemory({ context, shards, memory }: ClusterView): boolean {
+function relievesMemory({ context, shards, memory, observed }: ClusterView): boolean {
   if ((context.spec.parameters['maxmemory-policy'] ?? '').startsWith('allkeys-')) return false;
+  const raisesResidentLimit =
+    memory.maxResidentBytes > (observed.previous?.effective?.maxResidentBytes ?? 0);
   return shards.some(({ primary }) => {
     const { memoryBytes = 0, maxmemoryBytes = 0 } = primary?.status ?? {};
-    return memoryBytes > FULL * maxmemoryBytes && memory.maxmemoryBytes > maxmemoryBytes;
+    if (memoryBytes > FULL * maxmemoryBytes && memory.maxmemoryBytes > maxmemoryBytes) return true;
+    const { ineligibleBytes = 0, maxResidentBytes = 0 } = primary?.status ?? {};
+    return raisesResidentLimit && ineligibleBytes > FULL * maxResidentBytes;
   });
 }
 

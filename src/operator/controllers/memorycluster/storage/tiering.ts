@@ -1,14 +1,19 @@
 /** Applies the rules of data tiering to a cluster on Kubernetes. Pure. */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
-import { parseQuantity } from '#api/schema/quantity.ts';
+import { formatBytes, parseQuantity } from '#api/schema/quantity.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import { type KubeObject, listAt } from '#kube/object.ts';
+import type { MemberStatus } from '#protocol/admin/wire.ts';
+import { addressUnitFor, unitGrowth } from '#protocol/config/address-unit.ts';
 import { OPTIONS } from '#protocol/config/options.ts';
-import { dataResources } from '#control/resources/memory.ts';
+import { dataResources, residentBytesFor } from '#control/resources/memory.ts';
 import {
   decideTiering,
   effectiveCapacity,
   hasAutomaticSize,
+  missingMemory,
   type TieringDecision,
+  type TieringRefusal,
   withNodeTypeCapacity,
 } from '#control/tiering/decide.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
@@ -33,6 +38,45 @@ export function evaluateTiering(
   const appliedBytes = effectiveCapacity(effective) ?? liveCapacity(sets);
   const { spec, refusal } = decideTiering(asked, limitBytes, appliedBytes);
   return { spec, refusal, isSizeAutomatic: hasAutomaticSize({ ...spec, storage: asked.storage }) };
+}
+
+/**
+ * Reports an image that lacks data tiering. Its data members exit on the unknown options, but its log members start
+ * and report their status.
+ */
+export function imageRefusals(
+  { members }: Observed,
+  spec: MemoryClusterSpec,
+): readonly TieringRefusal[] {
+  if (spec.dataTiering === undefined) return [];
+  const names = [...members.values()]
+    .filter(({ status }) => status !== null && status.maxResidentBytes === undefined)
+    .map(({ name }) => name);
+  if (names.length === 0) return [];
+  const message = `the image of ${truncatedList(names)} lacks data tiering, so its data members cannot start; set a newer image`;
+  return [{ reason: 'ImageTooOld', message }];
+}
+
+/**
+ * Returns why the capacity forbids this change of the memory limit, or ''. More memory can widen the address unit,
+ * which enlarges the data while the capacity stays the same.
+ */
+export function whyCapacityForbids(
+  statuses: readonly MemberStatus[],
+  capacityBytes: number,
+  fromBytes: number,
+  toBytes: number,
+): string {
+  if (capacityBytes === 0 || fromBytes === toBytes) return '';
+  const least = toBytes < fromBytes ? missingMemory(toBytes, capacityBytes) : '';
+  if (least !== '') return `a capacity of ${formatBytes(capacityBytes)} requires at least ${least}`;
+  const [from, to] = [fromBytes, toBytes].map((bytes) =>
+    addressUnitFor(residentBytesFor(bytes, capacityBytes)),
+  );
+  const grownBytes =
+    unitGrowth(from, to) * Math.max(0, ...statuses.map(({ memoryBytes }) => memoryBytes));
+  if (to <= from || grownBytes <= capacityBytes) return '';
+  return `the wider address unit can enlarge the data of a shard to ${Math.ceil(grownBytes / 2 ** 30)}Gi; raise dataTiering.capacity too, or add shards`;
 }
 
 /** Returns the capacity in the members' arguments, or null if there is no member. Used if the status was lost. */

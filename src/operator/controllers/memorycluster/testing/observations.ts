@@ -353,6 +353,7 @@ function unformed(member: Member): MemberStatus {
     keys: 0,
     memoryBytes: 0,
     maxmemoryBytes: 0,
+    maxResidentBytes: 0,
   };
 }
 
