@@ -16,6 +16,7 @@ import { FOLLOWING_SCENARIOS } from './following-scenarios.ts';
 import { DAY_SECONDS, GB, healthy, type Labels, SYSTEM } from './healthy-series.ts';
 import { isKnownMetric, metricsIn } from './known-metrics.ts';
 import type { Scenario, Values } from './scenario.ts';
+import { TIERING_SCENARIOS } from './tiering-scenarios.ts';
 
 const HAS_HELM = spawnSync('helm', ['version']).status === 0;
 const directory = mkdtempSync(join(tmpdir(), 'holdfast-alerts-'));
@@ -397,6 +398,7 @@ const SCENARIOS: readonly Scenario[] = [
   },
   ...ARCHIVE_SCENARIOS,
   ...FOLLOWING_SCENARIOS,
+  ...TIERING_SCENARIOS,
   {
     what: 'BackupsFail: fires until a backup succeeds',
     series: { operator_memorycluster_backup_healthy: '1x5 0x90 1x20' },

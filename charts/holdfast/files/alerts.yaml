@@ -132,6 +132,31 @@ groups:
           summary: A certificate of {{ $labels.namespace }}/{{ $labels.memorycluster }} expires in {{ $value | humanizeDuration }}
           description: "After it expires, connections to the {{ $labels.listener }} listener fail (client: your applications; peer: other members). Its renewal is overdue. Check the TLSReady condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
           runbook: docs/ALERTS.md#holdfastcertificateends
+      - alert: HoldfastWorkingSetTooLarge
+        expr: |-
+          sum by (cluster, namespace, memorycluster, shard) (rate(holdfast_tier_loads_total[5m])) > 100
+          and sum by (cluster, namespace, memorycluster, shard) (rate(holdfast_tier_loads_total[5m])) > 0.25 * sum by (cluster, namespace, memorycluster, shard) (rate(holdfast_commands_total[5m]))
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: The working set of shard {{ $labels.shard }} of {{ $labels.namespace }}/{{ $labels.memorycluster }} does not fit in its memory
+          description: Its members load {{ $value | humanize }} cold values per second from disk, which slows the commands that use them. Raise spec.resources or spec.nodeType of {{ $labels.memorycluster }}, or add shards.
+          runbook: docs/ALERTS.md#holdfastworkingsettoolarge
+      - alert: HoldfastTierFull
+        expr: |-
+          max by (cluster, namespace, memorycluster, shard, member) (holdfast_tier_full) == 1
+          or (
+            max by (cluster, namespace, memorycluster, shard, member) (holdfast_tier_ineligible_bytes) > 0.8 * max by (cluster, namespace, memorycluster, shard, member) (holdfast_tier_resident_limit_bytes)
+            and max by (cluster, namespace, memorycluster, shard, member) (holdfast_eviction_enabled) == 0
+          )
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.member }} in {{ $labels.namespace }} can move few or no more values to disk"
+          description: Its tier volume is full, or data that cannot spill takes more than 80% of its resident limit. Writes are rejected when the memory is full. Check INFO tiering on {{ $labels.member }}.
+          runbook: docs/ALERTS.md#holdfasttierfull
       - alert: HoldfastArchiveLags
         expr: min by (cluster, namespace, memorycluster) (holdfast_archive_lag_seconds) > 300
         for: 5m

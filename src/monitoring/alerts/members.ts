@@ -180,7 +180,7 @@ and ${limit} > 0 and max by (${SHARD}) (holdfast_eviction_enabled) == 0`,
         'Run `redis-cli --bigkeys` to find a single growing key, such as a list that has no consumer.',
       ],
       fix: [
-        'Raise `resources` or `nodeType`. The members restart one by one with more memory.',
+        'Raise `resources` or `nodeType`. The members restart one by one with more memory. With data tiering, raise `dataTiering.capacity`.',
         'Add shards (`numShards`) if the keys are spread across slots.',
         'For a cache, set `maxmemory-policy` in `parameters`.',
       ],

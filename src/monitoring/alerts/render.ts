@@ -4,9 +4,11 @@ import { ARCHIVE_ALERTS } from './archive.ts';
 import { FOLLOWING_ALERTS } from './following.ts';
 import { MEMBER_ALERTS } from './members.ts';
 import { OPERATOR_ALERTS } from './operator.ts';
+import { TIERING_ALERTS } from './tiering.ts';
 
 export const ALERTS: readonly Alert[] = [
   ...MEMBER_ALERTS,
+  ...TIERING_ALERTS,
   ...ARCHIVE_ALERTS,
   ...FOLLOWING_ALERTS,
   ...OPERATOR_ALERTS,

@@ -1,43 +1,13 @@
 /** Defines the Grafana dashboard for one cluster: a health summary, followed by rows of detailed graphs. */
 import { SLOW_SYNC_SECONDS } from '#base/slow-disk.ts';
-import type { Dashboard, Graph, Row } from './dashboard.ts';
+import { CHOSEN, CLUSTER, each, graph, quantile, rate } from './cluster-queries.ts';
+import type { Dashboard, Row } from './dashboard.ts';
 import { NAMESPACES, usage } from './overview.ts';
 import { SHARD_STATES, shardStates } from './state.ts';
+import { TIERING_ROW } from './tiering.ts';
 
-const CLUSTER = 'namespace="$namespace", memorycluster="$memorycluster"';
-const CHOSEN = `${CLUSTER}, shard=~"$shard"`;
 const EITHER =
   '{__name__=~"holdfast_info|holdfast_operator_memorycluster_ready", namespace="$namespace"}';
-
-function graph(
-  title: string,
-  unit: string,
-  queries: Readonly<Record<string, string>>,
-  description: string,
-  more: Partial<Graph> = {},
-): Graph {
-  return {
-    kind: 'graph',
-    title,
-    description,
-    width: 8,
-    unit,
-    queries: Object.entries(queries).map(([name, query]) => ({ name, query })),
-    ...more,
-  };
-}
-
-function rate(metric: string, labels = ''): string {
-  return `rate(holdfast_${metric}{${CHOSEN}${labels}}[$__rate_interval])`;
-}
-
-function quantile(share: number, metric: string, by = 'le'): string {
-  return `histogram_quantile(${share}, sum by (${by}) (${rate(`${metric}_bucket`)}))`;
-}
-
-function each(metric: string, labels = ''): string {
-  return `max by (member) (holdfast_${metric}{${CHOSEN}${labels}})`;
-}
 
 const now: Row = {
   title: 'Health',
@@ -485,5 +455,5 @@ export const CLUSTER_DASHBOARD: Dashboard = {
     },
     { title: 'Operator', url: '/d/holdfast-operator?var-datasource=${datasource}' },
   ],
-  rows: [now, roles, clients, writes, memory, disks, search, archive, following],
+  rows: [now, roles, clients, writes, memory, TIERING_ROW, disks, search, archive, following],
 };
