@@ -119,7 +119,7 @@ async function coldBytesOf(client: Redis): Promise<number> {
 }
 
 function connect(port: number): Redis {
-  const client = new Redis(port, '127.0.0.1').on('error', () => {});
+  const client = new Redis(port, '127.0.0.1', { protocol: 2 }).on('error', () => {});
   onTestFinished(() => client.disconnect());
   return client;
 }
@@ -178,39 +178,6 @@ describe('a cluster with data tiering', { timeout: TIMEOUT_MS }, () => {
     expect(await coldBytesOf(client)).toBeGreaterThan(100e6);
   });
 
-  test('is followed by a standby with data tiering, which has all values after its promotion', async () => {
-    await west.start();
-    const client = connect(west.endpoints[0].port);
-    await writeVersion(connect(east.endpoints[0].port), 3);
-    const writtenAt = new Date().toISOString();
-    await vi.waitUntil(
-      () => west.following.status?.streams?.every(({ time }) => time > writtenAt),
-      PATIENTLY,
-    );
-    await holdfast('promote', 'west', '--force', '--yes', '--data', directory);
-    await expectVersion(client, 3);
-    expect(await coldBytesOf(client)).toBeGreaterThan(100e6);
-    expect(await client.del('key:0')).toBe(1);
-    await west.stop();
-  });
-
-  test('has a backup that records its loaded size, and that a cluster without data tiering restores', async () => {
-    const location = join(folder, 'backups');
-    await holdfast('backup', 'east', location, '--data', directory);
-    await east.stop();
-    const [{ name, manifest }] = manifestsIn(location);
-    expect(manifest.parts[0].memoryBytes).toBeGreaterThan(KEYS * VALUE_BYTES);
-    expect(manifest.parts[0].searchIndexBytes).toBeGreaterThan(0);
-    const spec = {
-      ...PLAIN,
-      storage: { ...ENCRYPTION, size: '2Gi' },
-      resources: { limits: { memory: '1Gi' } },
-    };
-    const plain = writeManifest(folder, 'plain', spec, SECRETS);
-    const { port } = await serveRestored(location, name, plain, '--data', join(folder, 'plain'));
-    await expectVersion(connect(port), 3);
-  });
-
   test('is restored to a past time, and the replay leaves no file', async () => {
     const data = join(folder, 'past');
     const past = writeManifest(folder, 'past', TIERED, SECRETS);
@@ -229,5 +196,36 @@ describe('a cluster with data tiering', { timeout: TIMEOUT_MS }, () => {
     await expectVersion(client, 1);
     expect(await coldBytesOf(client)).toBeGreaterThan(100e6);
     expect(globSync('**/*.tier', { cwd: data })).toHaveLength(1);
+  });
+
+  test('has a backup that records its loaded size, and that a cluster without data tiering restores', async () => {
+    const location = join(folder, 'backups');
+    await holdfast('backup', 'east', location, '--data', directory);
+    const [{ name, manifest }] = manifestsIn(location);
+    expect(manifest.parts[0].memoryBytes).toBeGreaterThan(KEYS * VALUE_BYTES);
+    expect(manifest.parts[0].searchIndexBytes).toBeGreaterThan(0);
+    const spec = {
+      ...PLAIN,
+      storage: { ...ENCRYPTION, size: '2Gi' },
+      resources: { limits: { memory: '1Gi' } },
+    };
+    const plain = writeManifest(folder, 'plain', spec, SECRETS);
+    const { port } = await serveRestored(location, name, plain, '--data', join(folder, 'plain'));
+    await expectVersion(connect(port), 2);
+  });
+
+  test('is followed by a standby with data tiering, which has all values after its promotion', async () => {
+    await west.start();
+    const client = connect(west.endpoints[0].port);
+    await writeVersion(connect(east.endpoints[0].port), 3);
+    const writtenAt = new Date().toISOString();
+    await vi.waitUntil(
+      () => west.following.status?.streams?.every(({ time }) => time > writtenAt),
+      PATIENTLY,
+    );
+    await holdfast('promote', 'west', '--force', '--yes', '--data', directory);
+    await expectVersion(client, 3);
+    expect(await coldBytesOf(client)).toBeGreaterThan(100e6);
+    expect(await client.del('key:0')).toBe(1);
   });
 });
