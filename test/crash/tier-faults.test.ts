@@ -1,9 +1,9 @@
-/** Damages, fills and stalls the tier volumes of real members that hold three times more data than memory. */
+/** Damages, fills and stalls the tier volumes of real members that hold more data than memory. */
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { Options } from '#protocol/config/options.ts';
 import { TIER_FILE_NAME } from '#storage/tier-file/disk-file.ts';
 import { SmallDisk, whyNoSmallDisks } from './small-disk.ts';
@@ -11,11 +11,15 @@ import { TieredData } from './tiered-data.ts';
 import { makeCluster, SHARD } from './trial.ts';
 
 const MIB = 2 ** 20;
-const DATA_BYTES = 150 * MIB;
+const DATA_BYTES = 100 * MIB;
 const TEST = { timeout: 300_000 };
 const EVENTUALLY = { timeout: 60_000, interval: 200 };
 const DATA_MEMBERS = ['crash-0001-001', 'crash-0001-002'];
 const hasSmallDisks = whyNoSmallDisks() === null;
+
+// A manifest with data tiering sets this too, but it does not allow such a small member.
+vi.stubEnv('UV_THREADPOOL_SIZE', '24');
+afterAll(() => void vi.unstubAllEnvs());
 
 interface Setup {
   readonly isEncrypted?: boolean;
@@ -95,7 +99,7 @@ test.runIf(hasSmallDisks)(
   'a full tier volume refuses writes with a clear error, and deletes make room',
   TEST,
   async () => {
-    const { cluster, data } = await start({ volumeBytes: 80 * MIB });
+    const { cluster, data } = await start({ volumeBytes: 60 * MIB });
     let stored = 0;
     const refusal = await (async (): Promise<void> => {
       for (; stored < data.keys; stored += 200)

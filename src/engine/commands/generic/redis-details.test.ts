@@ -69,7 +69,8 @@ test.each([
 );
 
 test('large values and flushed keys are counted once each while they are freed in steps', () => {
-  const host = new TestHost();
+  // A cold value needs no steps.
+  const host = new TestHost(undefined, undefined, null);
   const client = host.connect();
   const { keyspace } = host;
   const members = Array.from({ length: 5000 }, (_, i) => `member ${i}`);

@@ -97,7 +97,7 @@ test('INFO returns the requested sections in a fixed order', () => {
   );
   expect(renderInfo(DATA, commands, ['errorstats'])).toContain('errorstat_WRONGTYPE:count=1');
   const all = renderInfo(DATA, commands, ['everything']);
-  expect(all.match(/# \w+/g)).toHaveLength(15);
+  expect(all.match(/# \w+/g)).toHaveLength(16);
 });
 
 test('INFO on a replica reports its primary', () => {

@@ -17,6 +17,7 @@ import { LoadWaiter } from '#storage/keyspace/tier/read-ahead.ts';
 import type { Tier } from '#storage/keyspace/tier/tier.ts';
 
 const COMMANDS_AHEAD = 16;
+const RETRY_MS = 250;
 const NO_BYTES = new Uint8Array(0);
 
 /** The loads that a session waits for. */
@@ -46,15 +47,27 @@ export class ColdKeys<S extends ColdClient> {
   readonly #storedName = new ByteWriter();
   readonly #ahead = new Arguments();
   readonly #name = new Arguments();
+  readonly #waiting = new Set<S>();
+  #retryAtMs = 0;
 
   constructor(tier: Tier, host: ColdKeysHost<S>) {
     this.#tier = tier;
     this.#host = host;
   }
 
+  /**
+   * Repeats the admission of the parked commands now and then. If the disk stalls and another member takes over, they
+   * are thus redirected.
+   */
+  tick(nowMs: number): void {
+    if (nowMs < this.#retryAtMs) return;
+    this.#retryAtMs = nowMs + RETRY_MS;
+    for (const session of this.#waiting) this.#host.resumeLater(session);
+    this.#waiting.clear();
+  }
+
   /** Returns the error if the cold values of this command do not fit into memory now; otherwise null. */
   refusalOf({ database }: S, entry: CommandEntry, args: Arguments): string | null {
-    // One value always fits into the overshoot.
     if (entry.keyAt > 0 && !this.#tier.refusesLoads) return null;
     return this.#refusal(entry, this.#visitCommand(entry, args, database, null));
   }
@@ -65,8 +78,10 @@ export class ColdKeys<S extends ColdClient> {
     const hasWaited = wait !== null && wait.args === args;
     if (hasWaited && wait.waiter.pending > 0) {
       session.park(entry, args);
+      this.#waiting.add(session);
       return PARKED;
     }
+    if (wait !== null) this.#waiting.delete(session);
     session.coldWait = null;
     const coldBytes = this.#visit(session, entry, args, null);
     if (coldBytes === 0) return null;
@@ -78,8 +93,8 @@ export class ColdKeys<S extends ColdClient> {
     if (coldBytes === 0) return null;
     if (this.#tier.refusesLoads) return ERRORS.tierFull;
     const { overshootBytes } = this.#host.limits;
-    // Values spill again between the commands of a transaction or script.
-    const isTooMuch = coldBytes > overshootBytes && !entry.mayTouchAnyKey;
+    // One value always fits, and values spill again between the commands of a transaction or script.
+    const isTooMuch = coldBytes > overshootBytes && entry.keyAt <= 0 && !entry.mayTouchAnyKey;
     return isTooMuch ? MEMORY_ERRORS.coldValues(overshootBytes) : null;
   }
 
@@ -91,6 +106,7 @@ export class ColdKeys<S extends ColdClient> {
     const writes = entry.isExec ? session.transaction.writes : isWrite || mayReplicate;
     if (writes) this.#tier.loadsForWrites += waiter.pending;
     session.coldWait = { args: session.park(entry, args), waiter };
+    this.#waiting.add(session);
     this.#requestAhead(session);
     return PARKED;
   }

@@ -204,6 +204,7 @@ export class ServingHost implements ClientSide, ServingView, Clients {
 
   tick(nowMs: number): void {
     this.runner.ticked();
+    this.runner.coldKeys?.tick(nowMs);
     this.scripts.tick();
     updateMemoryLimits(this);
     this.pushes.tick(nowMs);
