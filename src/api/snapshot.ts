@@ -101,6 +101,7 @@ export const snapshotStatus = object('The observed state of the Snapshot.', {
     'final',
   ]),
   clusterName: text('The cluster that was backed up.', { maxLength: USER_NAME.maxLength }),
+  dataTiering: flag('True if that cluster had data tiering.'),
   backups: optionalBackupLocation,
   backupPods: backupPods(
     'A copy of spec.backupPods of the cluster, with the defaults from its members. It applies after the cluster is deleted.',

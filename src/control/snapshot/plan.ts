@@ -15,7 +15,7 @@ import { remove } from './delete.ts';
 import { exportRdb } from './export.ts';
 import { COMPLETE } from './step.ts';
 import type { Intent, ObservedSnapshot, JobInput, Step } from './step.ts';
-import { clusterNameOf, nextTask, podSettingsOf } from './task.ts';
+import { clusterNameOf, isOfTieredCluster, nextTask, podSettingsOf } from './task.ts';
 import { verify } from './verify.ts';
 
 export interface SnapshotPlan {
@@ -56,6 +56,7 @@ export function planSnapshot(observed: ObservedSnapshot, now: string): SnapshotP
     phase: phaseOf(snapshot.value, step, isComplete),
     source: sourceOf(metadata.labels),
     ...(clusterName === '' ? {} : { clusterName }),
+    ...(isOfTieredCluster(observed) && { dataTiering: true }),
     ...(backupPods === undefined ? {} : { backupPods }),
     shards: fields.shards ?? [],
     ...(progress === undefined ? {} : { progressPercentage: progress }),

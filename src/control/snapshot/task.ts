@@ -158,6 +158,13 @@ export function podSettingsOf({
   return recorded(snapshot) ?? recorded(source);
 }
 
+/** Returns true if the cluster had data tiering. A later cluster with the same name does not count. */
+export function isOfTieredCluster({ cluster, snapshot, source }: ObservedSnapshot): boolean {
+  if (source?.ok === true) return source.value.status?.dataTiering === true;
+  if (!snapshot.ok || snapshot.value.status?.completedAt !== undefined) return false;
+  return cluster?.ok === true && cluster.value.status?.effective?.maxResidentBytes !== undefined;
+}
+
 /** Builds the job input for a task that operates on a complete backup. */
 export function existingBackupJobInput(
   { status }: Snapshot,

@@ -54,22 +54,23 @@ test('a tiered cluster changes only to a tiered node type with at least its capa
   );
 });
 
-test('snapshots report DataTiering, and one from CreateSnapshot does not depend on its cluster', async () => {
+test('snapshots report DataTiering as it was when they were taken', async () => {
   const { db, store, reconcile } = await start();
   await db.createCluster(TIERED);
   const resources = { requests: {}, limits: {} };
   await reconcile({ effective: { resources, maxmemoryBytes: 2 ** 34, maxResidentBytes: 2 ** 31 } });
   await db.createSnapshot({ ClusterName, SnapshotName: 'manual' });
   const metadata = { name: 'other', namespace: 'default' };
-  await store.create({
+  const other = await store.create({
     apiVersion: API_VERSION,
     kind: 'Snapshot',
     metadata,
     spec: { clusterName: 'shop' },
   });
+  store.writeStatus(other, { dataTiering: true, shards: [], conditions: [] });
   const reported = async () =>
     (await db.describeSnapshots({})).Snapshots?.map(({ DataTiering }) => DataTiering);
   expect(await reported()).toEqual(['true', 'true']);
   await reconcile();
-  expect(await reported()).toEqual(['true', 'false']);
+  expect(await reported()).toEqual(['true', 'true']);
 });

@@ -53,7 +53,7 @@ export const SNAPSHOT_OPERATIONS = {
         }),
       },
     });
-    return { Snapshot: describe(call, snapshot, []) };
+    return { Snapshot: describe(call, snapshot) };
   },
 
   /** With `TargetBucket`, the copy is also exported as an RDB file, and stays in the bucket after DeleteSnapshot. */
@@ -68,7 +68,7 @@ export const SNAPSHOT_OPERATIONS = {
       input.TargetBucket === undefined
         ? { backups: backupLocation(call, source.status?.backups), deletionPolicy: 'Delete' }
         : { backups: otherBucket(call, 'TargetBucket', input.TargetBucket), rdb: true };
-    const described = describe(call, source, await list(call, 'MemoryCluster'));
+    const described = describe(call, source);
     const configuration = { ...described.ClusterConfiguration, DataTiering: described.DataTiering };
     const copy = await create(call, 'Snapshot', {
       name: input.TargetSnapshotName,
@@ -76,7 +76,7 @@ export const SNAPSHOT_OPERATIONS = {
       tags: input.Tags,
       annotations: { [ANNOTATIONS.awsConfiguration]: JSON.stringify(configuration) },
     });
-    return { Snapshot: describe(call, copy, []) };
+    return { Snapshot: describe(call, copy) };
   },
 
   async DeleteSnapshot(
@@ -103,7 +103,7 @@ export const SNAPSHOT_OPERATIONS = {
         finalizer: FINALIZERS.objectStore,
       }));
     }
-    return { Snapshot: describe(call, await remove(call, snapshot), clusters) };
+    return { Snapshot: describe(call, await remove(call, snapshot)) };
   },
 
   async DescribeSnapshots(
@@ -112,9 +112,8 @@ export const SNAPSHOT_OPERATIONS = {
   ): Promise<aws.DescribeSnapshotsResponse> {
     const { ClusterName, SnapshotName, Source, ShowDetail } = input;
     if (Source && !SOURCES.has(Source)) throw invalidValue('Source must be manual or automated');
-    const clusters = await list(call, 'MemoryCluster');
     const matching = (await list(call, 'Snapshot', SnapshotName))
-      .map((snapshot) => describe(call, snapshot, clusters, ShowDetail))
+      .map((snapshot) => describe(call, snapshot, ShowDetail))
       .filter((one) => !Source || one.Source === SOURCES.get(Source))
       .filter(
         (one) => !ClusterName || one.ClusterConfiguration?.Name === ClusterName.toLowerCase(),
@@ -134,22 +133,14 @@ function tieringOf(call: Call, cluster: MemoryCluster | undefined): aws.DataTier
   return cluster !== undefined && capacityOf(call, cluster) > 0 ? 'true' : 'false';
 }
 
-/** @param clusters a snapshot that the gateway did not create reports the `DataTiering` of its cluster among these. */
 function describe(
   call: Call,
   snapshot: Snapshot,
-  clusters: readonly MemoryCluster[],
   withShards = false,
 ): aws.Snapshot {
   const { metadata, spec, status } = snapshot;
   const { DataTiering, ...recorded }: aws.ClusterConfiguration & Pick<aws.Snapshot, 'DataTiering'> =
     jsonAnnotation(metadata, ANNOTATIONS.awsConfiguration);
-  const clusterId = status?.manifest?.split('/').at(1);
-  const origin = clusters.find((one) =>
-    clusterId === undefined
-      ? nameOf(one) === spec.clusterName
-      : one.status?.clusterId === clusterId,
-  );
   const shards = status?.shards.map(({ name, sizeBytes }) => ({
     Name: name,
     Size: roundBytes(sizeBytes),
@@ -166,6 +157,6 @@ function describe(
       NumShards: shards?.length || recorded.NumShards,
       Shards: withShards ? shards : undefined,
     },
-    DataTiering: DataTiering ?? tieringOf(call, origin),
+    DataTiering: DataTiering ?? (status?.dataTiering === true ? 'true' : 'false'),
   };
 }

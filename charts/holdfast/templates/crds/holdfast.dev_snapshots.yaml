@@ -343,6 +343,9 @@ spec:
                   description: The cluster that was backed up.
                   type: string
                   maxLength: 40
+                dataTiering:
+                  description: True if that cluster had data tiering.
+                  type: boolean
                 backups:
                   description: The location of the backup.
                   type: object

@@ -452,3 +452,17 @@ test('a time outside the archive fails the Snapshot after the first attempt', as
   await reconcile();
   expect([at('Job', PLAN_JOB), at('Job', REPLAY_JOB)]).toEqual([undefined, undefined]);
 });
+
+test('a Snapshot records that its cluster has data tiering, and keeps that after the cluster is gone', async () => {
+  const recorded = () => fieldAt(at('Snapshot', 'monday'), 'status', 'dataTiering');
+  await reconcile();
+  expect(recorded()).toBeUndefined();
+  const cluster = structuredClone(at('MemoryCluster', 'shop')) as KubeObject;
+  Object.assign(fieldAt(cluster, 'status', 'effective') as object, { maxResidentBytes: 2 ** 28 });
+  put('MemoryCluster', cluster);
+  await reconcile();
+  expect(recorded()).toBe(true);
+  env.caches.MemoryCluster.remove('app/shop');
+  await reconcile();
+  expect(recorded()).toBe(true);
+});
