@@ -62,18 +62,14 @@ export class ReplayMemory {
   /** Keeps every value in its place until {@link release}, so that two scans yield the same bytes. */
   freeze(): void {
     this.reclaim();
-    const { tier } = this.keyspace;
-    if (tier === null) return;
-    // The first scan would continue an unfinished compaction, and so change the order of the second. This ends it.
-    tier.marks.emitMarked(Infinity, true);
-    tier.isFrozen = true;
+    this.keyspace.tier?.setFrozen(true);
   }
 
   /** Empties the keyspace and returns its memory to the operating system. */
   release(): void {
     const isLarge = this.keyspace.reservedBytes >= COLLECTED_BYTES;
     this.keyspace.clear();
-    if (this.keyspace.tier !== null) this.keyspace.tier.isFrozen = false;
+    this.keyspace.tier?.setFrozen(false);
     this.reclaim();
     if (isLarge) collectGarbage();
   }

@@ -133,11 +133,7 @@ function tieringOf(call: Call, cluster: MemoryCluster | undefined): aws.DataTier
   return cluster !== undefined && capacityOf(call, cluster) > 0 ? 'true' : 'false';
 }
 
-function describe(
-  call: Call,
-  snapshot: Snapshot,
-  withShards = false,
-): aws.Snapshot {
+function describe(call: Call, snapshot: Snapshot, withShards = false): aws.Snapshot {
   const { metadata, spec, status } = snapshot;
   const { DataTiering, ...recorded }: aws.ClusterConfiguration & Pick<aws.Snapshot, 'DataTiering'> =
     jsonAnnotation(metadata, ANNOTATIONS.awsConfiguration);

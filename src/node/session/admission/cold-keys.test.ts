@@ -16,10 +16,10 @@ function coldHost(clusterMode = true) {
   const client = host.connect();
   const tier = host.keyspace.tier as Tier;
   const spillAll = (): void => {
-    tier.isFrozen = false;
+    tier.setFrozen(false);
     for (let i = 0; i < 16; i++) tier.relieve();
     file.settle();
-    tier.isFrozen = true;
+    tier.setFrozen(true);
   };
   for (let n = 0; n < 20; n++) client.send('SET', `{k}${n}`, VALUE);
   spillAll();

@@ -47,6 +47,7 @@ export class Spiller {
   #eligibleBytes = 0;
   #fixedBytes = 0;
   #startBytes = -1;
+  #spillsAtStart = 0;
   /** The least memory in use since the spiller became exhausted. */
   #exhaustedAtBytes = 0;
   #isRetrying = false;
@@ -238,7 +239,11 @@ export class Spiller {
     // The first amount omits unused space in the key index, and the second is too low by the spills of this round.
     const fixedBytes = this.#fixedBytes + this.#store.memory.searchIndexBytes;
     this.ineligibleBytes = Math.max(fixedBytes, isSteady ? usedBytes - this.#eligibleBytes : 0);
-    this.#samples = this.#eligibleBytes < limitBytes * FEW_SHARE && isSteady ? 1 : SAMPLES;
+    // Only an attempt shows that an item is too long, so a round without a spill is followed by one that tries all.
+    const { spills } = this.#records;
+    const isScarce = this.#eligibleBytes < limitBytes * FEW_SHARE || spills === this.#spillsAtStart;
+    this.#samples = isScarce && isSteady ? 1 : SAMPLES;
+    this.#spillsAtStart = spills;
     this.#exhaustedAtBytes = usedBytes;
     this.#isRetrying = false;
     this.#restart();

@@ -104,6 +104,14 @@ export class Sweeper {
     if (this.#sweep?.compacts === false) this.#end(this.#sweep);
   }
 
+  /** Ends a running compaction. A later one starts again with the same segment. */
+  stopCompaction(): void {
+    const sweep = this.#sweep;
+    if (sweep?.compacts !== true) return;
+    this.#end(sweep);
+    sweep.segment.drainedIn = -1;
+  }
+
   /** Reconsiders the segments that compaction could not empty, after an undo. */
   stubsRestored(): void {
     this.#generation++;
@@ -192,8 +200,7 @@ export class Sweeper {
       if (this.#takeMark(segment, sweep.at)) this.#parts.emit(item);
       if (sweep.compacts && !this.#move(sweep, mayBlock)) {
         if (!mayBlock && !this.#parts.segments.isStalled) return cost;
-        this.#end(sweep);
-        segment.drainedIn = -1;
+        this.stopCompaction();
         return cost + 1;
       }
       sweep.at += item.length;

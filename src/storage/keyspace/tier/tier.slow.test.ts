@@ -55,7 +55,7 @@ test('a unit that outruns the disk writes synchronously and stays near the limit
   for (const key of keysUpTo(KEYS)) {
     run.set(key, valueOf(key));
     run.tier.relieve();
-    expect(run.keyspace.hotBytes).toBeLessThan(1.04 * run.tier.limitBytes);
+    expect(run.keyspace.hotBytes).toBeLessThan(run.tier.limitBytes + 4.1 * SEGMENT_BYTES);
   }
   expect(run.file.pending).toHaveLength(2);
   expect(run.file.counts.blockingWrites).toBeGreaterThan(10);
@@ -104,6 +104,14 @@ test('values that are written behind the cursor do not make the limit an error',
     if (n % 20 === 0 || run.tier.mustWait) run.settle();
     expect(run.keyspace.isWithin(Infinity)).toBe(true);
   }
+});
+
+test('values whose items are too long exhaust the spiller instead of delaying writes forever', () => {
+  const run = new Tiered();
+  for (let n = 0; n < 120; n++) run.set(`k${n}`, valueOf('a', n, SEGMENT_BYTES / 3));
+  for (let slices = 0; slices < 10_000 && run.tier.work(); slices++);
+  expect(run.tier.statistics.coldKeys).toBe(0);
+  expect([run.tier.isExhausted, run.tier.mustWait]).toEqual([true, false]);
 });
 
 test('compaction keeps the file within its size, and an idle tier writes nothing', () => {
@@ -197,7 +205,7 @@ test('a slot that is larger than memory migrates without blocking, into a tier',
     isDone = copy.step(100_000, false);
     target.keyspace.staged.apply(out.bytes, 0, out.length);
     for (const { keyspace, tier } of [source, target]) {
-      expect(keyspace.hotBytes).toBeLessThan(1.1 * tier.limitBytes);
+      expect(keyspace.hotBytes).toBeLessThan(tier.limitBytes + 5 * SEGMENT_BYTES);
     }
     source.file.settle();
     if (copy.isWaiting) source.settle();

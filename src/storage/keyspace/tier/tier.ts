@@ -72,8 +72,6 @@ export class LoadRefusedError extends Error {
 export class Tier {
   /** The number of loads that writes needed. A replay of the log repeats them. */
   loadsForWrites = 0;
-  /** Nothing spills or moves, so that two scans yield the same bytes. */
-  isFrozen = false;
   readonly onProgress: () => void;
   readonly #store: TierStore;
   readonly #file: TierFile;
@@ -84,6 +82,7 @@ export class Tier {
   readonly #readAhead: ReadAhead;
   readonly #sweeper: Sweeper;
   readonly #spiller: Spiller;
+  #isFrozen = false;
   #limitBytes = 0;
   #reportedBlockedMs = 0;
   #undeclaredBytesLeft = Infinity;
@@ -166,11 +165,17 @@ export class Tier {
 
   /** Runs one slice of spills and compaction without blocking. Returns false if it could do nothing. */
   work(): boolean {
-    if (this.isFrozen) return false;
+    if (this.#isFrozen) return false;
     const hasCompacted = this.#sweeper.compact(COMPACTION_BUDGET, false);
     const hasSpilled = this.#spillSlice(SPILLS_ABOVE, false);
     this.#readAhead.start();
     return hasCompacted || hasSpilled;
+  }
+
+  /** While the tier is frozen, nothing spills or moves, so that two scans yield the same bytes. */
+  setFrozen(isFrozen: boolean): void {
+    this.#isFrozen = isFrozen;
+    if (isFrozen) this.#sweeper.stopCompaction();
   }
 
   /** Call it about once a second. */
@@ -199,7 +204,7 @@ export class Tier {
   }
 
   #relieve(): void {
-    if (this.isFrozen || !this.#isAbove(1)) return;
+    if (this.#isFrozen || !this.#isAbove(1)) return;
     this.#spillLocated();
     // Clients load the values in the write buffers without waiting, which alone must not block the thread.
     const bufferedShare = ((WRITE_BUFFERS + 1) * this.#file.segmentBytes) / this.#limitBytes;
@@ -226,7 +231,7 @@ export class Tier {
   }
 
   #spillEagerly(): void {
-    if (this.isFrozen) return;
+    if (this.#isFrozen) return;
     this.#spillLocated();
     this.#spiller.spillAll(EAGER_KEYS);
     if (++this.#eagerCalls % EAGER_CALLS_PER_SEGMENT !== 0) return;
