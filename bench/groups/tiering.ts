@@ -23,7 +23,8 @@ import { type Group, type GroupContext, progress, scaled, type Settings } from '
 const KEYS = 4_000_000;
 const VALUE_BYTES = 1000;
 const VALUE = incompressible(VALUE_BYTES);
-const HOT_SHARE = 0.05;
+/** The share of the keys that the hot cases read. */
+const HOT_SHARE = 0.025;
 const KEYS_PER_MSET = 50;
 const LIMIT_BYTES = 2 ** 30;
 const PAGE_BYTES = 4096;
@@ -84,7 +85,7 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
   };
   const member = { voters: 1, durability: 'sync', isStandalone: true } as const;
   const onStarted = (pid: number): void => cgroups.join('holdfast', pid);
-  const limited = { ...member, title: TIERED, memory: '1Gi', tierCapacity: '4200Mi', onStarted };
+  const limited = { ...member, title: TIERED, memory: '1Gi', tierCapacity: '5Gi', onStarted };
   const servers: Server[] = [];
   try {
     const tiered = await holdfast(limited).start(join(directory, TIERED));

@@ -18,7 +18,7 @@ import { TieredData } from './tiered-data.ts';
 const MIB = 2 ** 20;
 const SIZE =
   process.env['TIERING_FULL'] === '1'
-    ? { dataBytes: 4e9, memoryMib: 1024, capacityMib: 4400 }
+    ? { dataBytes: 4e9, memoryMib: 1024, capacityMib: 5120 }
     : { dataBytes: 8e8, memoryMib: 512, capacityMib: 1024 };
 const LOG_MEMBER_MIB = 192;
 const TEST_MS = 3_000_000;
@@ -30,7 +30,6 @@ function definitionOf(name: string, numShards: number): ClusterDefinition {
     tlsEnabled: false,
     aclName: 'open-access',
     resources: { limits: { memory: `${SIZE.memoryMib}Mi` } },
-    storage: { size: '14Gi' },
     dataTiering: { capacity: `${SIZE.capacityMib}Mi` },
   };
   const manifest = { apiVersion: 'holdfast.dev/v1alpha1', kind: 'MemoryCluster', spec };
