@@ -17,7 +17,7 @@ export const TIERING_ROW: Row = {
         '{{member}} cannot spill': each('tier_ineligible_bytes'),
         limit: `max(${each('tier_resident_limit_bytes')})`,
       },
-      'The data in memory. Values spill above 90% of the limit. Writes are rejected if the part that cannot spill reaches the limit.',
+      'The data in memory. Values spill above 98% of the limit. Writes are rejected if the part that cannot spill reaches the limit.',
     ),
     graph(
       'Cold data',

@@ -166,7 +166,7 @@ export const METRICS = {
   },
   tierResidentBytes: {
     type: 'gauge',
-    help: 'The part of memory_used_bytes that is in memory. Values spill above 90% of its limit.',
+    help: 'The part of memory_used_bytes that is in memory. Values spill above 98% of its limit.',
   },
   tierIneligibleBytes: {
     type: 'gauge',

@@ -285,6 +285,29 @@ export class Table {
     }
   }
 
+  /**
+   * A cheaper scan step for sampling: writes the entries of the cursor's segment to `into`, in no order and followed by
+   * a 0. It omits entries that do not fit, and may repeat some if the table shrinks. Returns the next cursor, or 0.
+   */
+  collect(root: number, cursor: number, into: Int32Array): number {
+    const segment = this.#segments.find(root, cursor | 0);
+    into[0] = 0;
+    if (segment === 0) return 0;
+    const words = this.#words[segment >>> CHUNK_SHIFT];
+    const at = (segment & UNIT_MASK) << WORD_SHIFT;
+    const end = at + (Math.min(this.#segments.slots(segment), into.length) << 1);
+    let count = 0;
+    for (let i = at + 3; i < end; i += 2) {
+      const entry = words[i];
+      into[count] = entry;
+      // The CPU could not predict a branch on the empty slots.
+      count += (entry | -entry) >>> 31;
+    }
+    into[count] = 0;
+    const span = 2 ** (32 - this.#segments.depth(segment));
+    return ((Math.floor(cursor / span) + 1) * span) % HASH_RANGE;
+  }
+
   /** Starts an unordered iteration with {@link next}. The table must not change during the iteration. */
   begin(root: number): void {
     this.#iteratorRoot = root;

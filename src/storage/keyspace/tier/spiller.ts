@@ -14,7 +14,9 @@ import type { ColdRecords } from './cold-records.ts';
 import type { TierStore } from './tier-store.ts';
 
 const SAMPLES = 5;
-const SCANNED_AT_ONCE = 256;
+/** Enough for the largest ordinary segment of a table. */
+const MAX_FOUND = 2048;
+const STUBS_PER_UNIT = 4;
 /** Shares of the limit: a round that finds less spills every value next time, or counts as having found nothing. */
 const FEW_SHARE = 0.1;
 const NEGLIGIBLE_SHARE = 0.01;
@@ -30,6 +32,8 @@ export class Spiller {
   ineligibleBytes = 0;
   /** The last spill found no space in the tier. */
   isRefused = false;
+  /** Accumulates the prefetched words, so that the compiler cannot eliminate the reads. */
+  prefetched = 0;
   readonly #store: TierStore;
   readonly #records: ColdRecords;
   /** The store's own table may be in the middle of a scan. */
@@ -55,7 +59,7 @@ export class Spiller {
   /** The position and hash of each value that is to spill next. */
   readonly #chosen: number[] = [];
   #chosenCount = 0;
-  readonly #visit = (record: number): void => this.#consider(record);
+  readonly #found = new Int32Array(MAX_FOUND);
   readonly #address = new Int32Array(1);
   readonly #sought = new Int32Array(1);
 
@@ -158,9 +162,24 @@ export class Spiller {
       this.#hash = 0;
       return;
     }
-    this.#hash = this.#table.scan(index.rootOf(slot), this.#hash, SCANNED_AT_ONCE, this.#visit);
+    this.#hash = this.#table.collect(index.rootOf(slot), this.#hash, this.#found);
+    this.#considerFound();
     if (this.#hash === 0) this.#position++;
-    this.#cost++;
+  }
+
+  /** Most records are stubs, so their cost determines that of a spill. */
+  #considerFound(): void {
+    const { arena, stubs } = this.#store;
+    const found = this.#found;
+    const count = found.indexOf(0);
+    this.prefetched = arena.touch(found, count);
+    let stubBytes = 0;
+    for (let i = 0; i < count; i++) {
+      if (stubs.isStub(found[i])) stubBytes += arena.capacity(found[i]);
+      else this.#consider(found[i]);
+    }
+    this.#fixedBytes += stubBytes + count * INDEX_BYTES;
+    this.#cost += 1 + Math.floor(count / STUBS_PER_UNIT);
   }
 
   /** Measures a record and adds it to the sample if it is eligible. */
@@ -168,7 +187,6 @@ export class Spiller {
     const position = this.#position;
     const { memory, accessTimes, records } = this.#store;
     const bytes = memory.ofRecord(record);
-    this.#fixedBytes += INDEX_BYTES;
     this.#cost++;
     if (records.isCollection(record)) this.#cost += Math.min(MAX_MEASURING_COST, bytes >> 6);
     if (!this.#records.isEligible(record, position % TABLE_COUNT, bytes)) {

@@ -23,10 +23,10 @@ function expectValues(run: Tiered, keys: readonly string[], versionOf = (_key: s
   expect(wrong).toEqual([]);
 }
 
-test('memory stays below 90% of the limit, while maxmemory counts all values', () => {
+test('memory stays below 98% of the limit, while maxmemory counts all values', () => {
   const run = new Tiered();
   run.fill(KEYS);
-  expect(run.keyspace.hotBytes).toBeLessThanOrEqual(0.9 * run.tier.limitBytes);
+  expect(run.keyspace.hotBytes).toBeLessThanOrEqual(0.98 * run.tier.limitBytes);
   expect(run.keyspace.hotBytes).toBeGreaterThan(0.85 * run.tier.limitBytes);
   expect(run.keyspace.memoryBytes).toBeGreaterThan(KEYS * 1000);
   expect(run.keyspace.isWithin(KEYS * 2000)).toBe(true);

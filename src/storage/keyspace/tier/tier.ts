@@ -18,7 +18,7 @@ import { Sweeper } from './sweeper.ts';
 import type { TierStore } from './tier-store.ts';
 
 /** Shares of the limit. Above the first, values spill in the background; above the second, commands do it and block. */
-const SPILLS_ABOVE = 0.9;
+const SPILLS_ABOVE = 0.98;
 const BLOCKS_ABOVE = 1.03;
 /** The cost units of one slice of spills and of compaction: about half a millisecond each. */
 const SPILL_BUDGET = 8000;
