@@ -130,7 +130,7 @@ test('a snapshot loads within the resident limit, even if open values spill and 
     for (let at = 0; at < file.length; at += 20_000) {
       reader.push(file.subarray(at, at + 20_000));
       tier.relieve();
-      expect(keyspace.hotBytes).toBeLessThan(1.04 * tier.limitBytes);
+      expect(keyspace.hotBytes).toBeLessThan(tier.limitBytes + 4.1 * SEGMENT_BYTES);
     }
     expect(keyspace.digest()).toBe(reader.end().digest);
   }

@@ -96,10 +96,11 @@ test('the resident limit acts like maxmemory once nothing more can spill', () =>
 
 test('values that are written behind the cursor do not make the limit an error', () => {
   const run = new Tiered();
-  for (let n = 0; run.keyspace.hotBytes < 0.92 * run.tier.limitBytes; n++) run.set(`k${n}`, 'x');
+  for (let n = 0; run.keyspace.hotBytes < 0.982 * run.tier.limitBytes; n++) run.set(`k${n}`, 'x');
   run.settle();
   expect(run.tier.isExhausted).toBe(true);
-  for (let n = 0; n < 600; n++) {
+  // The values exceed the remaining memory four times, but their stubs fit.
+  for (let n = 0; n < 120; n++) {
     run.set(`{a}${n}`, valueOf('a'));
     if (n % 20 === 0 || run.tier.mustWait) run.settle();
     expect(run.keyspace.isWithin(Infinity)).toBe(true);
