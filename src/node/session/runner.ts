@@ -313,17 +313,23 @@ export class Runner implements CommandContext {
       return;
     }
     const { entries } = transaction;
+    const { tier } = this.keyspace;
+    const loadsBefore = tier === null ? 0 : tier.blockingLoads;
     reply.array(entries.length);
     for (let at = 0; at < entries.length; at++) {
       this.args = transaction.argsAt(at);
-      this.#callQueued(session, entries[at]);
+      this.#callQueued(session, entries[at], tier !== null && tier.blockingLoads !== loadsBefore);
     }
     this.args = args;
     transaction.close();
   }
 
-  /** Runs one command of a transaction. Permissions may have changed since it was queued. */
-  #callQueued(session: Session, entry: CommandEntry): void {
+  /**
+   * Runs one command of a transaction. Permissions may have changed since it was queued.
+   * @param hasLoaded the transaction has loaded cold values. Even a deletion then takes memory, because the undo log
+   * keeps the loaded value, which can no longer spill.
+   */
+  #callQueued(session: Session, entry: CommandEntry, hasLoaded: boolean): void {
     const { args } = this;
     const denial = checkPermissions(session.user, entry, args, deniedAt);
     if (denial !== null) {
@@ -332,7 +338,7 @@ export class Runner implements CommandContext {
       this.#host.statistics.rejected[entry.id]++;
       return;
     }
-    const refusal = entry.isWrite ? unitRefusal(this, entry.denyOom) : null;
+    const refusal = entry.isWrite ? unitRefusal(this, entry.denyOom || hasLoaded) : null;
     if (refusal !== null) {
       this.reply.error(refusal);
       this.#host.statistics.rejected[entry.id]++;

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { COMMANDS } from '#engine/commands/table.ts';
 import { request, TestHost } from '#node/session/testing/host.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
+import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
 import { eagerTier, MemoryTierFile } from '#storage/keyspace/testing/memory-file.ts';
 import type { Tier } from '#storage/keyspace/tier/tier.ts';
 
@@ -121,6 +122,37 @@ test('a command that needs too many cold values is refused before it changes any
   client.send('MULTI');
   for (let n = 10; n < 20; n++) client.send('STRLEN', `{k}${n}`);
   expect(client.send('EXEC') + finishReads()).toBe(`*10\r\n${':1000\r\n'.repeat(10)}`);
+});
+
+test('a transaction that reads and deletes cold values keeps only a limited amount of them in memory', () => {
+  const residentBytes = 8 << 20;
+  const overshootBytes = 1 << 20;
+  const file = new MemoryTierFile(1 << 20);
+  const host = new TestHost(undefined, undefined, { file, residentBytes });
+  host.node.settings.residentLimitBytes = residentBytes;
+  host.limits = { ...host.limits, overshootBytes };
+  const client = host.connect();
+  const tier = host.keyspace.tier as Tier;
+  const keys = Array.from({ length: 200 }, (_, n) => `{k}${n}`);
+  for (const key of keys) {
+    client.send('SETRANGE', key, 199_999, 'x');
+    do file.settle();
+    while (tier.work());
+  }
+  host.durable = true;
+  client.send('MULTI');
+  for (const key of keys) client.raw(Buffer.concat([request('STRLEN', key), request('DEL', key)]));
+  client.send('EXEC');
+  expect(host.keyspace.heldBytes).toBeLessThan(maxHeldBytes(residentBytes) + 2 * overshootBytes);
+  host.commit();
+  const replies = client.connection.take().split('\r\n');
+  const count = (reply: string): number => replies.filter((line) => line === reply).length;
+  const deleted = count(':1');
+  // No key is deleted after its read was refused.
+  expect(count(':200000')).toBeGreaterThanOrEqual(deleted);
+  expect(count(':200000') + deleted + count(`-${ERRORS.outOfMemory}`)).toBe(2 * keys.length);
+  host.durable = false;
+  expect(client.send('DEL', ...keys)).toBe(`:${keys.length - deleted}\r\n`);
 });
 
 test('if memory and the tier are full, cold reads get an error, and hot reads and deletes work', () => {
