@@ -93,16 +93,18 @@ test.skipIf(cgroups === null)(
     const compare = () =>
       stage('comparison', async () => {
         expect(await data.differences()).toEqual([]);
-        const counts = await Promise.all(data.client.nodes('master').map((node) => node.dbsize()));
-        expect(counts.reduce((sum, count) => sum + count)).toBe(data.keys);
+        const statuses = await Promise.all(
+          cluster.members().map(({ name }) => cluster.statusOf(name)),
+        );
+        const primaries = statuses.filter(({ role }) => role === 'primary');
+        expect(primaries.reduce((sum, { keys }) => sum + keys, 0)).toBe(data.keys);
       });
     const underWrites = (name: string, work: () => Promise<void>) =>
       stage(name, async () => expect(await data.underWrites(work)).toBeGreaterThan(0));
 
     await start('source');
     await stage(`fill with ${data.keys} keys`, () => data.fill());
-    const [first] = data.client.nodes('master');
-    const coldBytes = Number(/tier_cold_bytes:(\d+)/.exec(await first.info('tiering'))?.[1]);
+    const coldBytes = Number(/tier_cold_bytes:(\d+)/.exec(await data.client.info('tiering'))?.[1]);
     expect(coldBytes).toBeGreaterThan(SIZE.dataBytes - SIZE.memoryMib * MIB);
 
     const primary = (await cluster.primaryOf('0001')) ?? '';
@@ -116,7 +118,8 @@ test.skipIf(cgroups === null)(
 
     // The restarted member is now the source of the migration, and of half of the next comparison.
     await underWrites('switchover', async () => {
-      if ((await cluster.primaryOf('0001')) !== primary) await cluster.switchover('0001', primary);
+      const { memberId, role } = await cluster.statusOf(primary);
+      if (role !== 'primary') await cluster.switchover('0001', memberId);
     });
     await underWrites('resharding', async () => {
       await cluster.follow(definitionOf('source', 2));
