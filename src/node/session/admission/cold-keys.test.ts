@@ -124,6 +124,36 @@ test('a command that needs too many cold values is refused before it changes any
   expect(client.send('EXEC') + finishReads()).toBe(`*10\r\n${':1000\r\n'.repeat(10)}`);
 });
 
+test('commands with many cold keys take turns, and the read of one key does not wait for all of them', () => {
+  const file = new MemoryTierFile(1 << 20);
+  const host = new TestHost(undefined, undefined, { file, residentBytes: 8 << 20 });
+  const tier = host.keyspace.tier as Tier;
+  const writer = host.connect();
+  const keys = Array.from({ length: 400 }, (_, n) => `{k}${n}`);
+  for (const key of keys) {
+    writer.send('SETRANGE', key, 49_999, 'x');
+    do file.settle();
+    while (tier.work());
+  }
+  host.settledFile = null;
+  const cold = keys.filter((key) => tier.coldBytesOf(Buffer.from(key), 0, key.length) > 0);
+  const readsBefore = file.counts.reads;
+  const bulk = Array.from({ length: 10 }, () => host.connect());
+  bulk.forEach((client, n) => client.send('MGET', ...cold.slice(10 * n, 10 * n + 10)));
+  const single = host.connect();
+  expect(single.send('STRLEN', cold[100])).toBe('');
+  const turn = (): void => {
+    do file.settle();
+    while (tier.work());
+    for (const session of [...host.later]) if (host.later.delete(session)) session.resume();
+  };
+  expect(file.counts.reads - readsBefore).toBe(11);
+  turn();
+  expect(single.connection.take()).toBe(':50000\r\n');
+  for (let n = 1; n < bulk.length; n++) turn();
+  for (const { connection } of bulk) expect(connection.take()).toHaveLength(5 + 10 * 50_010);
+});
+
 test('a transaction that reads and deletes cold values keeps only a limited amount of them in memory', () => {
   const residentBytes = 8 << 20;
   const overshootBytes = 1 << 20;

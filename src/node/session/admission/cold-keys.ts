@@ -19,6 +19,8 @@ import type { Tier } from '#storage/keyspace/tier/tier.ts';
 
 const COMMANDS_AHEAD = 16;
 const RETRY_MS = 250;
+/** Commands with several keys take turns once they are loading this share of the resident limit. */
+const BULK_SHARE = 0.02;
 const NO_BYTES = new Uint8Array(0);
 
 /** The loads that a session waits for. */
@@ -49,6 +51,9 @@ export class ColdKeys<S extends ColdClient> {
   readonly #ahead = new Arguments();
   readonly #name = new Arguments();
   readonly #waiting = new Set<S>();
+  /** The sessions whose commands with several keys wait for their turn, oldest first. */
+  readonly #queued = new Set<S>();
+  #bulkBytes = 0;
   #retryAtMs = 0;
 
   constructor(tier: Tier, host: ColdKeysHost<S>) {
@@ -63,8 +68,17 @@ export class ColdKeys<S extends ColdClient> {
   tick(nowMs: number): void {
     if (nowMs < this.#retryAtMs) return;
     this.#retryAtMs = nowMs + RETRY_MS;
-    for (const session of this.#waiting) this.#host.resumeLater(session);
-    this.#waiting.clear();
+    this.#resume(this.#waiting, Infinity);
+    this.#resume(this.#queued, Infinity);
+  }
+
+  #resume(sessions: Set<S>, maxCount: number): void {
+    let left = maxCount;
+    for (const session of sessions) {
+      if (left-- === 0) return;
+      sessions.delete(session);
+      this.#host.resumeLater(session);
+    }
   }
 
   /** Returns the error if the cold values of this command do not fit into memory now; otherwise null. */
@@ -96,7 +110,14 @@ export class ColdKeys<S extends ColdClient> {
     const coldBytes = this.#visit(session, entry, args, null);
     if (coldBytes === 0) return null;
     const refusal = this.#refusal(entry, coldBytes);
-    return refusal !== null || hasWaited ? refusal : this.#load(session, entry, args);
+    if (refusal !== null || hasWaited) return refusal;
+    if (entry.keyAt > 0) return this.#load(session, entry, args, 0);
+    if (this.#bulkBytes < this.#tier.limitBytes * BULK_SHARE)
+      return this.#load(session, entry, args, coldBytes);
+    // More reads would delay those of single keys, and their values would spill again before the command runs.
+    session.park(entry, args);
+    this.#queued.add(session);
+    return PARKED;
   }
 
   #refusal(entry: CommandEntry, coldBytes: number): string | null {
@@ -108,10 +129,16 @@ export class ColdKeys<S extends ColdClient> {
     return isTooMuch ? MEMORY_ERRORS.coldValues(overshootBytes) : null;
   }
 
-  #load(session: S, entry: CommandEntry, args: Arguments): string | null {
-    const waiter = new LoadWaiter(() => this.#host.resumeLater(session));
+  #load(session: S, entry: CommandEntry, args: Arguments, bulkBytes: number): string | null {
+    const waiter = new LoadWaiter(() => {
+      this.#bulkBytes -= bulkBytes;
+      // The queue goes first, or this session's next command would take its turn.
+      if (bulkBytes > 0) this.#resume(this.#queued, this.#bulkBytes === 0 ? Infinity : 1);
+      this.#host.resumeLater(session);
+    });
     this.#visit(session, entry, args, waiter);
     if (waiter.pending === 0) return null;
+    this.#bulkBytes += bulkBytes;
     const { isWrite, mayReplicate } = entry;
     const writes = entry.isExec ? session.transaction.writes : isWrite || mayReplicate;
     if (writes) this.#tier.loadsForWrites += waiter.pending;

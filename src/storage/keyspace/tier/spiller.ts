@@ -28,7 +28,7 @@ const EMPTY_TABLES_PER_UNIT = 32;
 
 export class Spiller {
   isExhausted = false;
-  /** The memory of keys, stubs and values that cannot spill, as of the last round. */
+  /** The memory of keys, stubs and values that cannot spill, as of the last round; 0 if it is unknown. */
   ineligibleBytes = 0;
   /** The last spill found no space in the tier. */
   isRefused = false;
@@ -71,6 +71,7 @@ export class Spiller {
 
   /** Records that memory is below the level at which spills start. */
   relax(): void {
+    if (this.#usedBytes < this.ineligibleBytes) this.ineligibleBytes = 0;
     this.isExhausted = false;
     this.isRefused = false;
     this.#isRetrying = false;

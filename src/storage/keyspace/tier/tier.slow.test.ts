@@ -92,6 +92,10 @@ test('the resident limit acts like maxmemory once nothing more can spill', () =>
   expect(run.keyspace.evictFor(Infinity)).toBe(true);
   expect(run.keyspace.statistics.evicted).toBeGreaterThan(0);
   expect(run.keyspace.statistics.evicted).toBeLessThan(count / 10);
+  for (let n = 0; n < count; n++) run.delete(`k${n}`);
+  run.settle();
+  run.fill(1000);
+  expect(run.tier.statistics.ineligibleBytes / limitBytes).toBeLessThan(0.1);
 });
 
 test('values that are written behind the cursor do not make the limit an error', () => {
