@@ -145,7 +145,9 @@ test('commands with many cold keys take turns, and the read of one key does not 
   const turn = (): void => {
     do file.settle();
     while (tier.work());
-    for (const session of [...host.later]) if (host.later.delete(session)) session.resume();
+    const later = [...host.later];
+    host.later.clear();
+    for (const session of later) session.resume();
   };
   expect(file.counts.reads - readsBefore).toBe(11);
   turn();
