@@ -25,6 +25,8 @@ const VALUE_BYTES = 1000;
 const VALUE = incompressible(VALUE_BYTES);
 /** The share of the keys that the hot cases read. */
 const HOT_SHARE = 0.025;
+/** The frequent keys of `__skew_int__`. They are read once before a case, because the warm-up is too short for that. */
+const SKEWED_SHARE = 0.05;
 const KEYS_PER_MSET = 50;
 const LIMIT_BYTES = 2 ** 30;
 const PAGE_BYTES = 4096;
@@ -173,7 +175,8 @@ function measure(
   const hotKeys = Math.floor(keys * HOT_SHARE);
   const on = ({ port }: Server) => ({
     prepare: async (): Promise<void> => {
-      const readAll = { commands: ['GET key:__next_int__'], count: hotKeys, keys };
+      const count = isHot ? hotKeys : Math.ceil(keys * SKEWED_SHARE);
+      const readAll = { commands: ['GET key:__next_int__'], count, keys };
       await runLoad({ ...readAll, port, connections: 20, pipeline: 16 });
     },
     run: async (duration: number) => {
