@@ -95,7 +95,7 @@ test('a large reservation takes no memory, and additions stop at maxmemory', () 
   expect(client.send('BF.RESERVE', 'k', '0.01', 500_000_000)).toBe('+OK\r\n');
   expect(host.keyspace.memoryBytes).toBeLessThan(10_000);
   expect(client.send('DUMP', 'k')).toMatch(/^-ERR/);
-  host.node.settings.maxmemoryBytes = 1 << 20;
+  Object.assign(host.node.settings, { maxmemoryBytes: 1 << 20, residentLimitBytes: 1 << 20 });
   host.limits = { ...host.limits, overshootBytes: 0 };
   expect(client.send('BF.RESERVE', 'other', '0.01', 1_000_000)).toMatch(/^-OOM/);
   expect(client.send('BF.MADD', 'k', ...items(1000))).toMatch(/^\*\d{3}\r\n(:1\r\n)+-OOM/);
