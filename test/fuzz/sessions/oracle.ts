@@ -167,8 +167,7 @@ function report(now: Running, key: Uint8Array, rule: string | null): void {
 
 const original = <T extends object, K extends keyof T>(prototype: T, name: K): T[K] =>
   prototype[name];
-const [locate, note, removeFor] = [
-  original(Store.prototype, 'locate'),
+const [note, removeFor] = [
   original(Store.prototype, 'note'),
   original(Store.prototype, 'removeFor'),
 ];
@@ -185,15 +184,18 @@ Object.setPrototypeOf(
   },
 );
 
-Store.prototype.locate = function (bytes, start, end) {
-  const record = locate.call(this, bytes, start, end);
-  // FLUSHALL, SWAPDB and the rollback of a script work on the whole keyspace.
-  if (running?.spec.keys.length && running.spec.group !== 'scripting') {
-    running.key = bytes.slice(start, end);
-    report(running, running.key, checkLookUp(running, running.key, this.slot));
-  }
-  return record;
-};
+for (const name of ['locate', 'locateKey'] as const) {
+  const locate = original(Store.prototype, name);
+  Store.prototype[name] = function (bytes, start, end) {
+    const record = locate.call(this, bytes, start, end);
+    // FLUSHALL, SWAPDB and the rollback of a script work on the whole keyspace.
+    if (running?.spec.keys.length && running.spec.group !== 'scripting') {
+      running.key = bytes.slice(start, end);
+      report(running, running.key, checkLookUp(running, running.key, this.slot));
+    }
+    return record;
+  };
+}
 
 Store.prototype.note = function () {
   if (this.recording && running?.key)
