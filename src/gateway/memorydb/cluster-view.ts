@@ -83,11 +83,15 @@ function nodeTypeOf(call: Call, cluster: MemoryCluster, appliedMemory?: string):
 }
 
 /** Returns the cluster's capacity in bytes; 0 without data tiering. A rejected change does not count. */
-export function capacityOf({ backend }: Call, { spec, status }: MemoryCluster): number {
+function capacityOf({ backend }: Call, { spec, status }: MemoryCluster): number {
   const nodeTypes = backend.tables?.nodeTypes ?? {};
   return (
     effectiveCapacity(status?.effective) ?? capacityBytesOf(withNodeTypeCapacity(spec, nodeTypes))
   );
+}
+
+export function tieringOf(call: Call, cluster: MemoryCluster): aws.DataTieringStatus {
+  return capacityOf(call, cluster) > 0 ? 'true' : 'false';
 }
 
 /** Returns why data tiering forbids this node type for the cluster, or ''. */
@@ -147,7 +151,7 @@ export function describeCluster(call: Call, cluster: MemoryCluster): aws.Cluster
     ARN: arnOf(call, cluster),
     ACLName: spec.aclName,
     AutoMinorVersionUpgrade: spec.autoMinorVersionUpgrade,
-    DataTiering: capacityOf(call, cluster) > 0 ? 'true' : 'false',
+    DataTiering: tieringOf(call, cluster),
     NetworkType: spec.service.ipFamilyPolicy === 'RequireDualStack' ? 'dual_stack' : 'ipv4',
     IpDiscovery: 'ipv4',
   };

@@ -1,6 +1,6 @@
 /** Serves the operations on snapshots. As in MemoryDB, deleting a snapshot deletes its backup. */
 import type * as aws from '@aws-sdk/client-memorydb';
-import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
+import type { Snapshot } from '#api/kinds.ts';
 import { ANNOTATIONS, FINALIZERS } from '#api/names.ts';
 import { roundBytes } from '#api/schema/quantity.ts';
 import { invalidValue } from '#gateway/protocol/fault.ts';
@@ -9,7 +9,7 @@ import type { Call, Checked } from '#gateway/service.ts';
 import { checkBackup } from '#management/backup.ts';
 import { arnOf } from './arn.ts';
 import { backupLocation, otherBucket } from './cluster-spec.ts';
-import { capacityOf, clusterState, configurationOf } from './cluster-view.ts';
+import { clusterState, configurationOf, tieringOf } from './cluster-view.ts';
 import {
   create,
   getLive,
@@ -85,8 +85,7 @@ export const SNAPSHOT_OPERATIONS = {
   ): Promise<aws.DeleteSnapshotResponse> {
     const snapshot = await getWritable(call, 'Snapshot', input.SnapshotName);
     const name = nameOf(snapshot);
-    const clusters = await list(call, 'MemoryCluster');
-    const restores = clusters.filter(
+    const restores = (await list(call, 'MemoryCluster')).filter(
       (one) =>
         [one.spec.snapshotName, one.spec.restoreFrom?.snapshotName].includes(name) &&
         clusterState(one) === 'creating',
@@ -127,10 +126,6 @@ export function snapshotState(snapshot: Snapshot): string {
   if (isDeleting(snapshot)) return 'deleting';
   const phase = snapshot.status?.phase ?? 'pending';
   return phase === 'pending' ? 'creating' : phase;
-}
-
-function tieringOf(call: Call, cluster: MemoryCluster | undefined): aws.DataTieringStatus {
-  return cluster !== undefined && capacityOf(call, cluster) > 0 ? 'true' : 'false';
 }
 
 function describe(call: Call, snapshot: Snapshot, withShards = false): aws.Snapshot {
