@@ -1,6 +1,6 @@
 /**
- * Upgrades the chart and a cluster from the last release under load. It builds the release's image from the Git
- * history, which takes minutes, so it runs only with E2E_FULL=1.
+ * Upgrades the chart and a cluster from the last release under load, and then rolls the chart back. It builds the
+ * release's image from the Git history, which takes minutes, so it runs only with E2E_FULL=1.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,14 +13,14 @@ import { helm, memoryCluster, Namespace } from './cluster.ts';
 import { holdfastImage, PROJECT_FOLDER } from './images.ts';
 import { underLoad } from './load.ts';
 import { install, RELEASE, SYSTEM_NAMESPACE } from './setup.ts';
-import { eventually, run } from './shell.ts';
+import { eventually, kubectl, run } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
 const LAST_RELEASE = 'a8f46a7';
 const OLD_IMAGE = `holdfast:${LAST_RELEASE}`;
 
-/** Replaces the installed chart with that of the last release. */
-async function installLastRelease(): Promise<void> {
+/** Replaces the installed chart with that of the last release, and returns that chart's folder. */
+async function installLastRelease(): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-release-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const archive = join(folder, 'source.tar');
@@ -28,11 +28,25 @@ async function installLastRelease(): Promise<void> {
   await run('tar', ['-xf', archive, '-C', folder]);
   await driver().buildAndLoadImage(OLD_IMAGE, folder);
   await helm('uninstall', RELEASE, '--namespace', SYSTEM_NAMESPACE, '--wait');
-  await install(OLD_IMAGE, join(folder, 'charts/holdfast'));
+  const chart = join(folder, 'charts/holdfast');
+  await install(OLD_IMAGE, chart);
+  return chart;
+}
+
+/** Resolves when no newer operator is left, because a terminating one can still be the leader. */
+async function rollBack(chart: string): Promise<void> {
+  await install(OLD_IMAGE, chart);
+  const operators = ['-n', SYSTEM_NAMESPACE, '-l', 'app.kubernetes.io/name=holdfast-operator'];
+  const path = 'jsonpath={.items[*].spec.containers[0].image}';
+  await eventually('only operators of the last release run', 120_000, async () => {
+    const images = (await kubectl(['get', 'pods', ...operators, '-o', path])).split(' ');
+    expect([...new Set(images)]).toEqual([OLD_IMAGE]);
+    return true;
+  });
 }
 
 test.runIf(IS_FULL)(
-  'a cluster of the last release is upgraded without losing a write',
+  'a cluster of the last release is upgraded without losing a write, and a rollback does not downgrade it',
   { timeout: 1_500_000 },
   async () => {
     const namespace = await Namespace.create('e2e-upgrade');
@@ -40,7 +54,7 @@ test.runIf(IS_FULL)(
       await install(holdfastImage());
       await namespace.drop();
     });
-    await installLastRelease();
+    const oldChart = await installLastRelease();
     await namespace.apply(memoryCluster('shop', { autoMinorVersionUpgrade: false }));
     await namespace.ready('shop');
     await namespace.settled('shop');
@@ -79,5 +93,16 @@ test.runIf(IS_FULL)(
       expect(violations.slice(0, 5)).toEqual([]);
       expect(acknowledged).toBeGreaterThan(100);
     }
+
+    const upgraded = await members('metadata.uid');
+    await rollBack(oldChart);
+    const applyNow = ['memorycluster/shop', 'holdfast.dev/apply-now=@2', '--overwrite'];
+    await namespace.kubectl('annotate', ...applyNow);
+    const command = await eventually('apply-now has ended', 120_000, async () =>
+      (await namespace.cluster('shop')).status.commands.find(({ token }) => token === '2'),
+    );
+    expect(command.result).toBe('NothingToApply');
+    await namespace.settled('shop');
+    expect(await members('metadata.uid')).toEqual(upgraded);
   },
 );
