@@ -13,7 +13,7 @@ import { type KindName, pathOf } from '#kube/kinds.ts';
 import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import { Reflector } from '#kube/reflector.ts';
 import { secretText } from '#operator/controllers/secrets.ts';
-import { Sequence } from '#operator/runtime/concurrency.ts';
+import { Sequence } from '#service/concurrency/concurrency.ts';
 import type { BootstrapRecord } from '#protocol/admin/wire.ts';
 import { StandIn, type StandInShard, Traffic } from './stand-in.ts';
 

@@ -3,6 +3,7 @@ import { APP_NAME, CONTAINERS, LABELS, METRICS_PORT } from '#api/names.ts';
 import { pathOf } from '#kube/kinds.ts';
 import { fieldAt, itemNamed, type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import { type MemberMetrics, parseMemberMetrics } from '#management/model/metrics.ts';
+import { forEachLimited } from '#service/concurrency/concurrency.ts';
 import { type Kube, tryRead } from './kube.ts';
 
 /** Returns the pods by member name. If they cannot be listed, returns null and adds the reason to `hidden`. */
@@ -37,15 +38,11 @@ export async function scrapeMembers(
   hidden: string[],
 ): Promise<Map<string, MemberMetrics>> {
   const found = new Map<string, MemberMetrics>();
-  const queue = [...pods].filter(([, pod]) => mayRespond(pod));
-  const worker = async (): Promise<void> => {
-    for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
-      const [member, { metadata }] = next;
-      const text = await tryRead('memory and lag', hidden, () => metricsText(kube, metadata));
-      if (text !== null) found.set(member, parseMemberMetrics(text));
-    }
-  };
-  await Promise.all(Array.from({ length: Math.min(MAX_CONCURRENT_SCRAPES, queue.length) }, worker));
+  const responsive = [...pods].filter(([, pod]) => mayRespond(pod));
+  await forEachLimited(responsive, MAX_CONCURRENT_SCRAPES, async ([member, { metadata }]) => {
+    const text = await tryRead('memory and lag', hidden, () => metricsText(kube, metadata));
+    if (text !== null) found.set(member, parseMemberMetrics(text));
+  });
   return found;
 }
 

@@ -14,6 +14,7 @@ import {
 import { manifestName, partName } from '#protocol/backup/names.ts';
 import type { BackupTask, ShardAccess } from '#protocol/backup/task.ts';
 import type { Store } from '#backup/store/store.ts';
+import { forEachLimited } from '#service/concurrency/concurrency.ts';
 import { type Cut, cutShards } from './cut-points.ts';
 import { BackupJobError } from './errors.ts';
 import { sumStatistics } from './manifest-statistics.ts';
@@ -82,16 +83,13 @@ async function transferShards(
     const waiting = cuts.filter(
       (cut) => (includesSlotless || cut.slots.length > 0) && !transferred.has(cut),
     );
-    const carry = async (): Promise<void> => {
-      for (let cut = waiting.shift(); cut !== undefined; cut = waiting.shift()) {
-        const name = partName(object, runId, cut.source.name);
-        const result = await transferShard(cut.source, cut.index, store, name, progress);
-        transferred.set(cut, result);
-        // A newer snapshot may have replaced the original one.
-        cut.slots = result.part.slots;
-      }
-    };
-    await Promise.all(Array.from({ length: CONCURRENT_SHARDS }, carry));
+    await forEachLimited(waiting, CONCURRENT_SHARDS, async (cut) => {
+      const name = partName(object, runId, cut.source.name);
+      const result = await transferShard(cut.source, cut.index, store, name, progress);
+      transferred.set(cut, result);
+      // A newer snapshot may have replaced the original one.
+      cut.slots = result.part.slots;
+    });
     const all = cuts.flatMap((cut) => transferred.get(cut) ?? []);
     const wrong = slotCoverageError(all.map(({ part }) => part));
     if (wrong === '') return all;

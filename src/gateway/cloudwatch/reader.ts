@@ -13,6 +13,7 @@ import { unavailable } from '#gateway/protocol/fault.ts';
 import type { Call, Checked } from '#gateway/service.ts';
 import { listAt } from '#kube/object.ts';
 import { CLOUDWATCH_UNITS } from '#monitoring/metrics/cloudwatch.ts';
+import { forEachLimited } from '#service/concurrency/concurrency.ts';
 import { addPoints, type Periods, type Summary } from './statistics.ts';
 
 export const NAMESPACE = 'AWS/MemoryDB';
@@ -58,13 +59,9 @@ export class MetricReader {
       .flatMap(nodesOf)
       .filter(({ name }) => (NodeName ?? name) === name && /^[-a-z0-9]+$/.test(name));
     const summaries = new Map<number, Summary>();
-    const queue = nodes.values();
-    const readNext = async (): Promise<void> => {
-      for (const { name } of queue) {
-        addPoints(summaries, periods, await this.#points(cluster, name, MetricName, periods));
-      }
-    };
-    await Promise.all(Array.from({ length: PARALLEL_MEMBERS }, readNext));
+    await forEachLimited(nodes, PARALLEL_MEMBERS, async ({ name }) => {
+      addPoints(summaries, periods, await this.#points(cluster, name, MetricName, periods));
+    });
     const missing = nodes.map(({ name }) => name).filter((name) => this.#failed.has(name));
     if (missing.length === nodes.length && nodes.some(({ state }) => state === 'available')) {
       throw unavailable(`the gateway cannot reach the metrics port of ${missing[0]}`);

@@ -2,6 +2,7 @@
 import { errorMessage } from '#kube/errors.ts';
 import { ManagementError } from '#management/errors.ts';
 import type { Unread } from '#management/model/data/views.ts';
+import { forEachLimited } from '#service/concurrency/concurrency.ts';
 
 const CONCURRENT_MEMBERS = 16;
 
@@ -11,18 +12,14 @@ export async function readEach(
   subject: string,
   read: (member: string) => Promise<void>,
 ): Promise<Unread[]> {
-  const queue = members.values();
   const unread: Unread[] = [];
-  const work = async (): Promise<void> => {
-    for (const member of queue) {
-      try {
-        await read(member);
-      } catch (error) {
-        unread.push({ member, reason: errorMessage(error) });
-      }
+  await forEachLimited(members, CONCURRENT_MEMBERS, async (member) => {
+    try {
+      await read(member);
+    } catch (error) {
+      unread.push({ member, reason: errorMessage(error) });
     }
-  };
-  await Promise.all(Array.from({ length: CONCURRENT_MEMBERS }, work));
+  });
   if (unread.length > 0 && unread.length === members.length) {
     throw new ManagementError('unavailable', `Cannot read ${subject}: ${unread[0].reason}`);
   }

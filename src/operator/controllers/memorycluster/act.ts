@@ -24,7 +24,7 @@ import type { KindName } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
-import { forEachLimited, isSlow } from '#operator/runtime/concurrency.ts';
+import { forEachLimited, isSlow } from '#service/concurrency/concurrency.ts';
 import { podSettings, senderReference } from '#control/resources/backup-job.ts';
 import type { ClusterContext, Manifest } from '#control/resources/manifest.ts';
 import type { CommandRun } from '#control/shards/actions.ts';

@@ -6,7 +6,7 @@ import { NodeClient } from '#clients/admin/client.ts';
 import { ADMIN_PORT } from '#api/names.ts';
 import { errorCode, errorMessage } from '#kube/errors.ts';
 import type { ObservedMember, ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
-import { forEachLimited, isSlow } from '#operator/runtime/concurrency.ts';
+import { forEachLimited, isSlow } from '#service/concurrency/concurrency.ts';
 
 /** A request that takes longer than this probably waits for its deadline, and no other work waits for it. */
 export const SLOW_MEMBER_MS = 100;

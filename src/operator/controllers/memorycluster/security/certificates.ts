@@ -17,7 +17,7 @@ import type {
   Certificates,
 } from '#operator/controllers/memorycluster/observed.ts';
 import { secretText } from '#operator/controllers/secrets.ts';
-import { forEachLimited, Sequence } from '#operator/runtime/concurrency.ts';
+import { forEachLimited, Sequence } from '#service/concurrency/concurrency.ts';
 import {
   backupJobUri,
   issue,
