@@ -325,7 +325,7 @@ function adminOf(node: SimMember): { admin: MemberAdmin; gone: string[] } {
     form: () => Promise.resolve(),
     keepPeers: () => Promise.resolve(),
     archiveData: () => void gone.push(node.id),
-    get snapshotFiles(): never {
+    beginSnapshotRead(): never {
       throw new Error('no files here');
     },
     nameOf: (memberId) => memberId,

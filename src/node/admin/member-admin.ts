@@ -93,8 +93,8 @@ export interface AdminNode {
   keepPeers(peers: readonly PeerHint[]): Promise<void>;
   /** Archives the data, gives up the memberId permanently and exits the process. */
   archiveData(): void;
-  /** Requires a member. */
-  readonly snapshotFiles: PieceFiles;
+  /** Wakes a resting member and returns its snapshot files. Requires a member. */
+  beginSnapshotRead(): PieceFiles;
   /** The name of a member of this shard, '' when unknown. */
   nameOf(memberId: string): string;
 }
@@ -403,7 +403,7 @@ export class MemberAdmin implements AdminHandler {
   snapshotPiece(index: number, offset: number, maxBytes: number): Promise<Answer<Piece>> {
     const { member } = this.#node;
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
-    return snapshotPiece(member.snapshots, this.#node.snapshotFiles, index, offset, maxBytes);
+    return snapshotPiece(member.snapshots, this.#node.beginSnapshotRead(), index, offset, maxBytes);
   }
 
   async readLog(request: LogRequest): Promise<Answer<Piece>> {

@@ -15,6 +15,7 @@ import { AdminServer } from '#node/admin/admin.ts';
 import { logMemberEvents } from '#node/admin/event-log.ts';
 import type { BootstrapRecord, PeerHint } from '#protocol/admin/wire.ts';
 import { MemberAdmin, type AdminNode, roleOf } from '#node/admin/member-admin.ts';
+import type { PieceFiles } from '#node/admin/snapshot-piece.ts';
 import type { MetricsSample } from '#monitoring/metrics/metrics.ts';
 import { sampleOf } from '#node/admin/metrics/sample.ts';
 import type { ProbeServer } from '#node/admin/probes.ts';
@@ -260,8 +261,8 @@ export class Node implements AdminNode {
     return this.#storage.log;
   }
 
-  get snapshotFiles(): AdminNode['snapshotFiles'] {
-    // A transfer follows, and ticks collect its garbage.
+  beginSnapshotRead(): PieceFiles {
+    // Ticks collect the garbage of the transfer.
     this.#loop.endRest();
     return this.#storage.snapshots;
   }
