@@ -1,4 +1,5 @@
 /** Defines the Grafana dashboard for the operator: its leadership, its errors and the state of its clusters. */
+import { graph as clusterGraph } from './cluster-queries.ts';
 import type { Dashboard, Graph } from './dashboard.ts';
 import { CLUSTER_LABELS, TO_CLUSTER } from './overview.ts';
 
@@ -12,15 +13,7 @@ function graph(
   query: string,
   description: string,
 ): Graph {
-  return {
-    kind: 'graph',
-    title,
-    description,
-    width: 8,
-    unit,
-    interval: '30s',
-    queries: [{ name, query }],
-  };
+  return clusterGraph(title, unit, { [name]: query }, description, { interval: '30s' });
 }
 
 /** Restricts a process metric to operator processes by joining it with a metric that only they export. */
@@ -187,7 +180,7 @@ export const OPERATOR: Dashboard = {
           'bytes',
           '{{instance}}',
           ofProcess('process_resident_memory_bytes'),
-          'The default memory limit in the chart is 256 MiB. The kernel kills the operator if it exceeds its limit.',
+          'The default memory limit in the chart is 512 MiB. The kernel kills the operator if it exceeds its limit.',
         ),
         graph(
           'CPU',
