@@ -1,4 +1,4 @@
-/** Tests the manual's arrangement for several regions. Each region is a data folder, and both share a backup location. */
+/** Tests the manual's arrangement for several regions. Each region is a data folder, and they share an archive. */
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
