@@ -70,6 +70,15 @@ function connect(target: LocalCluster): Cluster {
   return client;
 }
 
+test('a cluster with data tiering does not restart without it', SLOW, async () => {
+  const first = cluster(manifest('MemoryCluster', 'shop', { dataTiering: { capacity: '1Gi' } }));
+  await first.start();
+  await first.stop();
+  const second = cluster(manifest('MemoryCluster', 'shop', {}));
+  await expect(second.start()).rejects.toThrow('set spec.dataTiering.capacity to at least 1Gi');
+  expect(second.members()).toEqual([]);
+});
+
 test('a stopped cluster restarts on the same ports with all its data', SLOW, async () => {
   const first = cluster(manifest('MemoryCluster', 'shop', { tlsEnabled: false }));
   await first.start();

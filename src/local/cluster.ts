@@ -33,7 +33,13 @@ import { type LocalMember, Processes, type RunningMember } from './processes.ts'
 import { isBlocked, type Progress, Reconciler, type ReconcilerEvent } from './reconciler.ts';
 import { readRecords } from './records.ts';
 import { type ArchiveEvent, Archiving } from './backups/archiving.ts';
-import { allocatingPorts, type ClusterState, LiveState, loadState } from './state.ts';
+import {
+  acceptedCapacity,
+  allocatingPorts,
+  type ClusterState,
+  LiveState,
+  loadState,
+} from './state.ts';
 import type { ProcessEvent } from './supervisor.ts';
 import { TokenIssuer } from './tokens.ts';
 
@@ -261,6 +267,7 @@ export class LocalCluster {
       return new LiveState(this.#files, {
         ...known,
         serving,
+        tierCapacityBytes: acceptedCapacity(this.#files, spec),
         ...(restoredFrom && { restoredFrom }),
       });
     });

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { clusterMembers } from '#control/topology/members.ts';
 import { clusterFiles, createFile, readJson, writeFile } from './files.ts';
 import { choosePorts, LOOPBACK, portsOf } from './ports.ts';
-import { loadState, saveState } from './state.ts';
+import { acceptedCapacity, loadState, saveState } from './state.ts';
 
 let directory: string;
 
@@ -107,6 +107,22 @@ test('a second cluster gets ports after the first one, and keeps or moves them a
   saveState(other, first);
   const clear = portsOf(Object.values((await loadState(other, members(0), desired)).ports));
   expect(clear.filter((port) => portsOf(beside).includes(port))).toEqual([]);
+});
+
+test('a formed cluster keeps data tiering on or off, and its capacity can only grow', () => {
+  const files = clusterFiles(directory, 'shop');
+  const state = { clusterId: 'c', ports: {}, settings: null };
+  const accepted = (capacity: string) => acceptedCapacity(files, { dataTiering: { capacity } });
+  saveState(files, state);
+  // A start that formed no shard has decided nothing.
+  const tierCapacityBytes = accepted('2Gi');
+  createFile(files.identity('0001'), '{"shard":"0001"}');
+  expect(acceptedCapacity(files, {})).toBeUndefined();
+  expect(() => accepted('2Gi')).toThrow('was created without data tiering');
+  saveState(files, { ...state, tierCapacityBytes });
+  expect(() => acceptedCapacity(files, {})).toThrow('capacity of 2Gi, which cannot be removed');
+  expect(() => accepted('1Gi')).toThrow('capacity of 2Gi, which cannot be lowered');
+  expect([accepted('2048Mi'), accepted('3Gi')]).toEqual([2 * 2 ** 30, 3 * 2 ** 30]);
 });
 
 test('the first writer of a bootstrap record wins', () => {

@@ -5,11 +5,15 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname } from 'node:path';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import { formatBytes } from '#api/schema/quantity.ts';
 import type { Settings } from '#protocol/admin/wire.ts';
 import type { BackupTask } from '#protocol/backup/task.ts';
+import { capacityBytesOf } from '#control/resources/memory.ts';
 import type { Member } from '#control/topology/members.ts';
 import type { SlotAssignment } from '#control/topology/slot-assignment.ts';
 import { type ClusterFiles, clusterFiles, DamagedFileError, readJson, writeFile } from './files.ts';
+import { ManifestError } from './manifest/manifest.ts';
 import {
   addPorts,
   assertClientPortsFree,
@@ -29,6 +33,8 @@ export interface ClusterState {
   readonly settings: Settings | null;
   /** Manifest fields from the last start, which a backup records. Absent in folders of 0.1.0. */
   readonly serving?: ServingConfig;
+  /** The capacity of data tiering at the last start; absent without data tiering. */
+  readonly tierCapacityBytes?: number | undefined;
   /** True once all slots have been served. From then on, they may migrate. */
   readonly served?: boolean;
   /** True if the control plane created the cluster from a backup. The restore is complete once `served` is set. */
@@ -99,6 +105,31 @@ export async function loadState(
     ports: Object.fromEntries(members.map(({ name }, at) => [name, ports[at]])),
     settings: before?.settings ?? null,
   };
+}
+
+/**
+ * Returns the {@link ClusterState.tierCapacityBytes} of this spec. Throws a {@link ManifestError} if the spec turns
+ * data tiering on or off in a formed cluster, or lowers its capacity, because the data might then not fit.
+ */
+export function acceptedCapacity(
+  files: ClusterFiles,
+  spec: Pick<MemoryClusterSpec, 'dataTiering'>,
+): number | undefined {
+  const bytes = capacityBytesOf(spec);
+  const before = readRecords(files).length > 0 ? readState(files) : null;
+  const appliedBytes = before === null ? bytes : (before.tierCapacityBytes ?? 0);
+  if (appliedBytes === 0 && bytes > 0) {
+    throw new ManifestError([
+      `the cluster in ${files.root} was created without data tiering: remove spec.dataTiering, or restore a backup into a new cluster that has it`,
+    ]);
+  }
+  if (bytes < appliedBytes) {
+    const capacity = formatBytes(appliedBytes);
+    throw new ManifestError([
+      `the cluster in ${files.root} has data tiering with a capacity of ${capacity}, which cannot be ${bytes === 0 ? 'removed' : 'lowered'}: set spec.dataTiering.capacity to at least ${capacity}, or restore a backup into a new cluster`,
+    ]);
+  }
+  return bytes === 0 ? undefined : bytes;
 }
 
 /**
