@@ -62,6 +62,22 @@ test('a unit that outruns the disk writes synchronously and stays near the limit
   expectValues(run, keysUpTo(KEYS));
 });
 
+test.each([1, 8])(
+  'a unit above the limit that uses %i keys repeatedly loads them rarely',
+  (count) => {
+    const run = new Tiered();
+    run.fill(300, 0, 10_000);
+    // These values are too small to spill.
+    for (let n = 0; run.keyspace.hotBytes <= run.tier.limitBytes; n++) run.set(`small${n}`, 'x');
+    for (let n = 0; n < 1000; n++) {
+      const key = `k${n % count}`;
+      expect(run.get(key)).toBe(valueOf(key, 0, 10_000));
+      run.tier.relieve();
+    }
+    expect(run.tier.statistics.loads).toBeLessThan(20);
+  },
+);
+
 test('a slow disk causes waiting, and never an error or an eviction', () => {
   const run = new Tiered();
   run.keyspace.eviction.rules = LRU;

@@ -88,6 +88,8 @@ export class Tier {
   #undeclaredBytesLeft = Infinity;
   #blockingLoadsBefore = 0;
   #eagerCalls = 0;
+  /** The memory that lookups have loaded since the last {@link work}. */
+  #recentlyLoadedBytes = 0;
 
   constructor(store: TierStore, { file, residentBytes, onProgress, isEager = false }: TierOptions) {
     this.#store = store;
@@ -165,6 +167,7 @@ export class Tier {
 
   /** Runs one slice of spills and compaction without blocking. Returns false if it could do nothing. */
   work(): boolean {
+    this.#recentlyLoadedBytes = 0;
     if (this.#isFrozen) return false;
     const hasCompacted = this.#sweeper.compact(COMPACTION_BUDGET, false);
     const hasSpilled = this.#spillSlice(SPILLS_ABOVE, false);
@@ -205,10 +208,12 @@ export class Tier {
 
   #relieve(): void {
     if (this.#isFrozen || !this.#isAbove(1)) return;
-    this.#spillLocated();
+    // A transaction or log entry that uses one key many times would otherwise spill and load its value each time.
+    if (this.#recentlyLoadedBytes < this.#file.segmentBytes) this.#spillLocated();
     // Clients load the values in the write buffers without waiting, which alone must not block the thread.
     const bufferedShare = ((WRITE_BUFFERS + 1) * this.#file.segmentBytes) / this.#limitBytes;
     if (!this.#isAbove(Math.max(BLOCKS_ABOVE, 1 + bufferedShare))) return;
+    this.#spillLocated();
     for (let slices = MAX_BLOCKING_SLICES; slices > 0 && this.#isAbove(1); slices--) {
       const hasCompacted =
         this.#segments.lacksSlots && this.#sweeper.compact(COMPACTION_BUDGET, true);
@@ -243,6 +248,7 @@ export class Tier {
 
   /** Replaces a stub with its record, reading the file synchronously if necessary. Returns the record. */
   load(stub: number, index: SlotIndex, slot: number, hash: number): number {
+    this.#recentlyLoadedBytes += this.#store.stubs.loadedBytesOf(stub);
     return this.#records.load(stub, index, slot, hash);
   }
 
@@ -253,6 +259,11 @@ export class Tier {
     store.forget();
     const record = store.locateKeyUnchecked(bytes, start, end);
     return record !== 0 && store.stubs.isStub(record) ? store.stubs.loadedBytesOf(record) : 0;
+  }
+
+  /** Identifies the cold key that {@link coldBytesOf} found last, until the keyspace changes. */
+  get lastStub(): number {
+    return this.#store.record;
   }
 
   /** Like {@link coldBytesOf}, and starts to load a cold value. */
