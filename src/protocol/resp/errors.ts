@@ -495,6 +495,8 @@ export const MEMORY_ERRORS = {
     `ERR write exceeds the limit of ${limit} bytes of log for one command, transaction or script; split it or give the member more memory`,
   coldValues: (limit: number): string =>
     `OOM command not allowed: it needs more than ${limit} bytes of cold values at once; split the command or give the member more memory`,
+  coldTransaction: (keys: number, bytes: number): string =>
+    `OOM command not allowed: the transaction needs more than ${keys} cold values or ${bytes} bytes of them; split the transaction`,
   growth: (needed: number, maxmemory: number): string =>
     `OOM command not allowed: it needs ${needed} bytes, which do not fit in 'maxmemory' (${maxmemory} bytes); delete keys or give the member more memory`,
   elements: (limit: number): string =>

@@ -5,6 +5,7 @@ import { ERRORS } from '#protocol/resp/errors.ts';
 import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
 import { eagerTier, MemoryTierFile } from '#storage/keyspace/testing/memory-file.ts';
 import type { Tier } from '#storage/keyspace/tier/tier.ts';
+import { MAX_TRANSACTION_KEYS } from './cold-keys.ts';
 
 const VALUE = 'v'.repeat(1000);
 const BULK = `$1000\r\n${VALUE}\r\n`;
@@ -119,9 +120,61 @@ test('a command that needs too many cold values is refused before it changes any
   client.send('RPUSH', 'ids', ...keys.keys());
   expect(client.send('SORT', 'ids', 'GET', '{k}*', 'STORE', 'out')).toMatch(refusal);
   expect(client.send('EXISTS', 'out')).toBe(':0\r\n');
+  const lengths =
+    'local n = 0 for _, key in ipairs(KEYS) do n = n + #redis.call("GET", key) end return n';
+  const others = keys.map((_, n) => `{k}${10 + n}`);
+  expect(client.send('EVAL', lengths, 10, ...others) + finishReads()).toBe(':10000\r\n');
+});
+
+const TEN_KEYS = Array.from({ length: 10 }, (_, n) => `{k}${n}`);
+const TOO_MANY = /^-EXECABORT .*: OOM .* needs more than 20000 cold values or \d+ bytes of them/;
+
+test.each([
+  ['commands', 0, TEN_KEYS.map((key) => ['STRLEN', key])],
+  ['the declared keys of a script', 0, [['EVAL', 'return 1', 10, ...TEN_KEYS]]],
+  [
+    'commands after SELECT',
+    3,
+    [['SELECT', 0], ['SELECT', 99], ...TEN_KEYS.map((key) => ['GET', key])],
+  ],
+])(
+  'a transaction with too many cold bytes in %s reads and changes nothing',
+  (_, database, queue) => {
+    const { host, client, reads } = coldHost(false);
+    host.limits = { ...host.limits, overshootBytes: 5000 };
+    client.send('SELECT', database);
+    client.send('MULTI');
+    client.send('SET', 'out', 1);
+    for (const words of queue) client.send(...words);
+    expect(client.send('EXEC')).toMatch(TOO_MANY);
+    expect(client.send('EXISTS', 'out')).toBe(':0\r\n');
+    expect(reads()).toEqual([0, 0]);
+  },
+);
+
+test('a repeated key counts once toward the limits, and a deleted key does not count', () => {
+  const { host, client, finishReads } = coldHost();
+  host.limits = { ...host.limits, overshootBytes: 5000 };
+  const repeated = TEN_KEYS.map(() => '{k}10');
+  expect(client.send('MGET', ...repeated) + finishReads()).toBe(`*10\r\n${BULK.repeat(10)}`);
   client.send('MULTI');
-  for (let n = 10; n < 20; n++) client.send('STRLEN', `{k}${n}`);
-  expect(client.send('EXEC') + finishReads()).toBe(`*10\r\n${':1000\r\n'.repeat(10)}`);
+  for (let n = 0; n < 30; n++) client.send('STRLEN', `{k}${11 + (n % 3)}`);
+  client.send('DEL', ...TEN_KEYS);
+  expect(client.send('EXEC') + finishReads()).toBe(`*31\r\n${':1000\r\n'.repeat(30)}:10\r\n`);
+});
+
+test('the number of cold keys in a transaction is limited, however small their values are', () => {
+  const { client, finishReads, spillAll, tier } = coldHost();
+  const keys = Array.from({ length: MAX_TRANSACTION_KEYS + 1 }, (_, n) => `{k}small${n}`);
+  client.send('MSET', ...keys.flatMap((key) => [key, 'x']));
+  while (tier.statistics.coldKeys < 20 + keys.length) spillAll();
+  const exec = (count: number): string => {
+    client.send('MULTI');
+    client.send('MGET', ...keys.slice(0, count));
+    return client.send('EXEC') + finishReads();
+  };
+  expect(exec(keys.length)).toMatch(TOO_MANY);
+  expect(exec(MAX_TRANSACTION_KEYS)).toMatch(/^\*1\r\n\*20000\r\n/);
 });
 
 test('commands with many cold keys take turns, and the read of one key does not wait for all of them', () => {
@@ -163,6 +216,7 @@ test('a transaction that reads and deletes cold values keeps only a limited amou
   const host = new TestHost(undefined, undefined, { file, residentBytes });
   host.node.settings.residentLimitBytes = residentBytes;
   host.limits = { ...host.limits, overshootBytes };
+  host.clusterMode = false;
   const client = host.connect();
   const tier = host.keyspace.tier as Tier;
   const keys = Array.from({ length: 200 }, (_, n) => `{k}${n}`);
@@ -173,7 +227,11 @@ test('a transaction that reads and deletes cold values keeps only a limited amou
   }
   host.durable = true;
   client.send('MULTI');
-  for (const key of keys) client.raw(Buffer.concat([request('STRLEN', key), request('DEL', key)]));
+  for (const key of keys) {
+    // EXEC would be refused if the keys were declared.
+    client.send('EVAL', 'return redis.pcall("STRLEN", ARGV[1])', 0, key);
+    client.send('DEL', key);
+  }
   client.send('EXEC');
   expect(host.keyspace.heldBytes).toBeLessThan(maxHeldBytes(residentBytes) + 2 * overshootBytes);
   host.commit();

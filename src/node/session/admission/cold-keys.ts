@@ -1,7 +1,7 @@
 /**
  * Prepares commands for data tiering. A client's command whose keys are cold is parked while they load, so that it does
  * not hold up other clients. It parks only once: if a value is cold again afterward, its lookup loads it synchronously.
- * A command whose cold values do not fit into memory is refused before it changes anything.
+ * A command or transaction that needs too many cold values is refused before it changes anything.
  */
 import { ByteWriter } from '#base/bytes.ts';
 import type { CommandEntry } from '#engine/commands/command-index.ts';
@@ -12,7 +12,7 @@ import type { Transaction } from '#node/session/transaction.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 import type { RequestDecoder } from '#protocol/resp/decoder.ts';
 import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
-import { PREFIXES } from '#storage/keyspace/databases.ts';
+import { DATABASE_COUNT, PREFIXES } from '#storage/keyspace/databases.ts';
 import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
 import { LoadWaiter } from '#storage/keyspace/tier/read-ahead.ts';
 import type { Tier } from '#storage/keyspace/tier/tier.ts';
@@ -21,6 +21,12 @@ const COMMANDS_AHEAD = 16;
 const RETRY_MS = 250;
 /** Commands with several keys take turns once they are loading this share of the resident limit. */
 const BULK_SHARE = 0.02;
+/**
+ * A transaction cannot pause, and it blocks on each value that has spilled again since its load. These limits keep that
+ * time well below `max-stall-ms`.
+ */
+const MAX_TRANSACTION_BYTES = 128 * 2 ** 20;
+export const MAX_TRANSACTION_KEYS = 20_000;
 const NO_BYTES = new Uint8Array(0);
 
 /** The loads that a session waits for. */
@@ -53,6 +59,8 @@ export class ColdKeys<S extends ColdClient> {
   readonly #waiting = new Set<S>();
   /** The sessions whose commands with several keys wait for their turn, oldest first. */
   readonly #queued = new Set<S>();
+  /** The stubs that the current visit has counted. */
+  readonly #counted = new Set<number>();
   #bulkBytes = 0;
   #retryAtMs = 0;
 
@@ -82,10 +90,10 @@ export class ColdKeys<S extends ColdClient> {
   }
 
   /** Returns the error if the cold values of this command do not fit into memory now; otherwise null. */
-  refusalOf({ database }: S, entry: CommandEntry, args: Arguments): string | null {
+  refusalOf(session: S, entry: CommandEntry, args: Arguments): string | null {
     const holdsTooMuch = this.#holdsTooMuch;
     if (entry.keyAt > 0 && !this.#tier.refusesLoads && !holdsTooMuch) return null;
-    const coldBytes = this.#visitCommand(entry, args, database, null);
+    const coldBytes = this.#visit(session, entry, args, null);
     return coldBytes > 0 && holdsTooMuch ? ERRORS.outOfMemory : this.#refusal(entry, coldBytes);
   }
 
@@ -123,10 +131,22 @@ export class ColdKeys<S extends ColdClient> {
   #refusal(entry: CommandEntry, coldBytes: number): string | null {
     if (coldBytes === 0) return null;
     if (this.#tier.refusesLoads) return ERRORS.tierFull;
+    if (entry.isExec) {
+      if (this.#fitsTransaction(coldBytes)) return null;
+      return MEMORY_ERRORS.coldTransaction(MAX_TRANSACTION_KEYS, this.#maxTransactionBytes);
+    }
     const { overshootBytes } = this.#host.limits;
-    // One value always fits, and values spill again between the commands of a transaction or script.
+    // One value always fits. A script can pause, and values spill again between its commands.
     const isTooMuch = coldBytes > overshootBytes && entry.keyAt <= 0 && !entry.mayTouchAnyKey;
     return isTooMuch ? MEMORY_ERRORS.coldValues(overshootBytes) : null;
+  }
+
+  get #maxTransactionBytes(): number {
+    return Math.min(this.#host.limits.overshootBytes, MAX_TRANSACTION_BYTES);
+  }
+
+  #fitsTransaction(coldBytes: number): boolean {
+    return coldBytes <= this.#maxTransactionBytes && this.#counted.size <= MAX_TRANSACTION_KEYS;
   }
 
   #load(session: S, entry: CommandEntry, args: Arguments, bulkBytes: number): string | null {
@@ -148,15 +168,22 @@ export class ColdKeys<S extends ColdClient> {
     return PARKED;
   }
 
-  /** Returns the memory that the cold keys of a command or transaction need. With a waiter, it also requests them. */
+  /**
+   * Returns the memory that the distinct cold keys of a command or transaction need, but stops counting above the
+   * limit. With a waiter, it also requests them.
+   */
   #visit(session: S, entry: CommandEntry, args: Arguments, waiter: LoadWaiter | null): number {
-    const { transaction, database } = session;
-    if (!entry.isExec) return this.#visitCommand(entry, args, database, waiter);
+    // Clearing allocates, even if the set is empty.
+    if (this.#counted.size > 0) this.#counted.clear();
+    if (!entry.isExec) return this.#visitCommand(entry, args, session.database, waiter);
+    const { transaction } = session;
     const { entries } = transaction;
-    const { overshootBytes } = this.#host.limits;
+    let { database } = session;
     let coldBytes = 0;
-    for (let at = 0; at < entries.length && coldBytes <= overshootBytes; at++) {
-      coldBytes += this.#visitCommand(entries[at], transaction.argsAt(at), database, waiter);
+    for (let at = 0; at < entries.length && this.#fitsTransaction(coldBytes); at++) {
+      const queued = transaction.argsAt(at);
+      if (entries[at].fullName === 'select') database = selectedBy(queued) ?? database;
+      coldBytes += this.#visitCommand(entries[at], queued, database, waiter);
     }
     return coldBytes;
   }
@@ -195,8 +222,14 @@ export class ColdKeys<S extends ColdClient> {
       ({ bytes, length: end } = name);
       start = 0;
     }
-    if (waiter === null) return this.#tier.coldBytesOf(bytes, start, end);
-    return this.#tier.request(bytes, start, end, waiter);
+    const tier = this.#tier;
+    const coldBytes =
+      waiter === null
+        ? tier.coldBytesOf(bytes, start, end)
+        : tier.request(bytes, start, end, waiter);
+    if (coldBytes === 0 || this.#counted.has(tier.lastStub)) return 0;
+    this.#counted.add(tier.lastStub);
+    return coldBytes;
   }
 
   /** Requests the first keys of the session's next commands, which would otherwise each wait in turn. */
@@ -222,6 +255,12 @@ export class ColdKeys<S extends ColdClient> {
 }
 
 export const PARKED = 'parked';
+
+/** Returns the database of a SELECT; null if there is no such database. */
+function selectedBy(args: Arguments): number | null {
+  const database = args.clampedInteger(1) ?? -1;
+  return database >= 0 && database < DATABASE_COUNT ? database : null;
+}
 
 /** False for a key that is only overwritten or deleted. A wrong answer costs time, but changes no result. */
 function readsValue(spec: KeySpec, args: Arguments): boolean {
