@@ -206,7 +206,7 @@ export interface CommandSpec {
   readonly flags: readonly CommandFlag[];
   readonly categories: readonly AclCategory[];
   readonly keys: readonly KeySpec[];
-  /** The command needs only the names, types and expiry times of its keys, so it loads no cold value. */
+  /** The command needs only the names, types, expiry and access times of its keys, so it loads no cold value. */
   readonly ignoresValues?: true | undefined;
   readonly channels?: ChannelSpec | undefined;
   readonly scope: ReplyScope;

@@ -192,6 +192,14 @@ export class Keyspace extends KeyspaceCore {
     return record === 0 ? 'none' : this.#openRecord(record);
   }
 
+  /** Like {@link peek}, but loads nothing and sets only {@link accessedAtSeconds} and {@link accessCount}. */
+  peekAccess(bytes: Uint8Array, start: number, end: number): boolean {
+    const record = this.#lookUpKey(bytes, start, end);
+    if (record === 0) return false;
+    this.#head = this.store.arena.words[record >>> CHUNK_SHIFT][(record & UNIT_MASK) << WORD_SHIFT];
+    return true;
+  }
+
   /** Returns the number of elements of a collection, or 0 for a string or a missing key. It records no access. */
   elementCount(bytes: Uint8Array, start: number, end: number): number {
     const record = this.#lookUp(bytes, start, end);

@@ -10,9 +10,20 @@ import { parseInt64 } from '#protocol/resp/number.ts';
 const SHARED_INTEGERS = 10_000;
 const SHARED_REFERENCES = 2 ** 31 - 1;
 /** Looks up the key in argument 2. Writes a null reply and returns false if it does not exist. */
-function findObject({ args, keyspace, reply }: CommandContext): boolean {
-  // Unlike in other commands, a miss raises no keyspace event.
-  if (keyspace.peek(args.bytes, args.start(2), args.end(2)) !== 'none') {
+function findObject(context: CommandContext): boolean {
+  const { args, keyspace } = context;
+  return countLookUp(context, keyspace.peek(args.bytes, args.start(2), args.end(2)) !== 'none');
+}
+
+/** Like {@link findObject}, but finds only the key's access statistics, which need no cold value. */
+function findAccess(context: CommandContext): boolean {
+  const { args, keyspace } = context;
+  return countLookUp(context, keyspace.peekAccess(args.bytes, args.start(2), args.end(2)));
+}
+
+/** Unlike in other commands, a miss raises no keyspace event. */
+function countLookUp({ keyspace, reply }: CommandContext, exists: boolean): boolean {
+  if (exists) {
     keyspace.statistics.hits++;
     return true;
   }
@@ -48,7 +59,7 @@ function runReferenceCount(context: CommandContext): void {
 
 function runIdleTime(context: CommandContext): void {
   const { keyspace, reply } = context;
-  if (!findObject(context)) return;
+  if (!findAccess(context)) return;
   if (keyspace.isLfu) {
     reply.error(ERRORS.lfuPolicy);
     return;
@@ -59,7 +70,7 @@ function runIdleTime(context: CommandContext): void {
 
 function runFrequency(context: CommandContext): void {
   const { keyspace, reply } = context;
-  if (!findObject(context)) return;
+  if (!findAccess(context)) return;
   if (keyspace.isLfu) reply.integer(keyspace.accessCount);
   else reply.error(ERRORS.noLfuPolicy);
 }
@@ -88,6 +99,7 @@ const frequency = genericCommand({
   keys: [oneKey(2, ['RO'])],
   arguments: [KEY],
   tips: ['nondeterministic_output'],
+  ignoresValues: true,
   run: runFrequency,
 });
 
@@ -102,6 +114,7 @@ const idleTime = genericCommand({
   keys: [oneKey(2, ['RO'])],
   arguments: [KEY],
   tips: ['nondeterministic_output'],
+  ignoresValues: true,
   run: runIdleTime,
 });
 

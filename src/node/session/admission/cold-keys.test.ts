@@ -98,6 +98,8 @@ test.each([
   [['TOUCH', '{k}0'], ':1'],
   [['TYPE', '{k}0'], '+string'],
   [['PTTL', '{k}0'], ':-1'],
+  [['OBJECT', 'IDLETIME', '{k}0'], ':0'],
+  [['OBJECT', 'FREQ', '{k}0'], `-${ERRORS.noLfuPolicy}`],
   [['WATCH', '{k}0'], '+OK'],
   [['SCAN', 0, 'TYPE', 'hash', 'COUNT', 100], '*2'],
   [['SUNIONSTORE', '{k}0', '{k}none'], ':0'],

@@ -59,6 +59,8 @@ test('a spill and a load cause no effect, hazard or notification, and keep the a
   expect(keyspace.memoryBytes).toBe(memoryBytes);
   expect(keyspace.hotBytes).toBeLessThan(hotBytes - 900);
   keyspace.beginCommand();
+  expect(keyspace.peekAccess(...bytesOf('a'))).toBe(true);
+  expect([keyspace.accessedAtSeconds, run.isCold('a')]).toEqual([1000, true]);
   expect(keyspace.peek(...bytesOf('a'))).toBe('string');
   expect(run.isCold('a')).toBe(false);
   expect([keyspace.accessedAtSeconds, keyspace.expiresAtMs]).toEqual([1000, 9_000_000]);
