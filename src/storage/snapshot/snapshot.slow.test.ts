@@ -178,7 +178,7 @@ test('binary, empty and huge keys and values, and extreme scores, survive a roun
 });
 
 test('a loaded keyspace uses at most 5% more memory than its source', () => {
-  const driver = new Driver('primary');
+  const driver = new Driver('primary', [1, 2], null);
   const random = new Prng(3);
   for (let i = 0; i < 30_000; i++) {
     driver.set(`string ${i}`, 'v'.repeat(random.below(200)));

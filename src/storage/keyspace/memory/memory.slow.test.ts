@@ -145,7 +145,7 @@ test('at the limit, writers free deleted data themselves', () => {
 });
 
 test('writes are allowed immediately, however much deleted data is not freed yet', () => {
-  const driver = new Driver('primary');
+  const driver = new Driver('primary', [1, 2], null);
   const { keyspace } = driver;
   driver.set('kept', 'v');
   addLarge(driver);
@@ -254,6 +254,6 @@ test('writes are refused before the arena runs out of addresses, regardless of m
 });
 
 test('a limit of 1 refuses writes even in an empty keyspace', () => {
-  const { keyspace } = new Driver('primary');
+  const { keyspace } = new Driver('primary', [1, 2], null);
   expect([keyspace.isWithin(1), keyspace.isWithin(100_000)]).toEqual([false, true]);
 });
