@@ -18,6 +18,7 @@ function printableKey(key: Uint8Array): string {
 }
 
 export function logMemberEvents(log: Logger): MemberEvents {
+  let lastDiscarded = '';
   return {
     leaderChanged: (term, leaderId, role) => log.info({ term, leaderId, role }, 'leader changed'),
     stateChanged: (state, term) => log.info({ state, term }, 'state changed'),
@@ -27,7 +28,11 @@ export function logMemberEvents(log: Logger): MemberEvents {
     snapshotStarted: (index) => log.info({ index }, 'snapshot started'),
     snapshotPublished: (index, sizeBytes, tookMs) =>
       log.info({ index, sizeBytes, tookMs: Math.round(tookMs) }, 'snapshot published'),
-    snapshotDiscarded: (index, reason) => log.warn({ index, reason }, 'snapshot discarded'),
+    snapshotDiscarded(index, reason) {
+      // A log member asks for a snapshot twice a second until a data member has written it.
+      if (lastDiscarded !== `${index} ${reason}`) log.warn({ index, reason }, 'snapshot discarded');
+      lastDiscarded = `${index} ${reason}`;
+    },
     snapshotDiffers: (index) =>
       log.error({ index }, 'a snapshot on this member differs from the primary’s data'),
     conflict: (index, key, reason) =>
