@@ -99,7 +99,11 @@ test.runIf(hasSmallDisks)(
   'a full tier volume refuses writes with a clear error, and deletes make room',
   TEST,
   async () => {
-    const { cluster, data } = await start({ volumeBytes: 60 * MIB });
+    const { cluster, data, volumes, primary } = await start({ volumeBytes: 60 * MIB });
+    // The replica's tier is full a little earlier, but it must still reach the deletes in its log.
+    const name = await primary();
+    for (const [owner, volume] of volumes)
+      if (owner !== name) volume.fill(volume.freeBytes - 8 * MIB);
     let stored = 0;
     const refusal = await (async (): Promise<void> => {
       for (; stored < data.keys; stored += 200)

@@ -48,7 +48,7 @@ or (
       'Its tier volume is full, or data that cannot spill takes more than 80% of its resident limit. Writes are rejected when the memory is full. Check INFO tiering on {{ $labels.member }}.',
     runbook: {
       meaning:
-        'A member with [data tiering](how-to/data-tiering.md) cannot free enough memory by spilling, although its shard may be below its capacity. At the resident limit, commands that need memory return `OOM`. If the tier is full too, so do commands on cold values, and a replica stops applying the log. Deletes still work.',
+        'A member with [data tiering](how-to/data-tiering.md) cannot free enough memory by spilling, although its shard may be below its capacity. At the resident limit, commands that need memory return `OOM`. If the tier is full too, so do commands on cold values, and a replica with less space than its primary stops applying the log until its volume has room. Deletes still work.',
       diagnose: [
         'If `holdfast_tier_full` is 1, compare `holdfast_tier_file_bytes` with the size of the volume. A local volume may share its disk with other pods.',
         'Otherwise, `holdfast_tier_ineligible_bytes` is too high. Look for many small values, streams, values above 1 MiB and search indexes.',

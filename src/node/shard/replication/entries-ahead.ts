@@ -26,7 +26,7 @@ export class EntriesAhead {
 
   /** Memory is full. The tier wakes the member when that may have changed. */
   get lacksMemory(): boolean {
-    return this.#tier.mustWait || this.#tier.refusesLoads;
+    return this.#tier.mustWait || this.#tier.refusesEntries;
   }
 
   get isWaiting(): boolean {

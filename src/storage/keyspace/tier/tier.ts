@@ -20,6 +20,9 @@ import type { TierStore } from './tier-store.ts';
 /** Shares of the limit. Above the first, values spill in the background; above the second, commands do it and block. */
 const SPILLS_ABOVE = 0.98;
 const BLOCKS_ABOVE = 1.03;
+/** Together, they are less than the overshoot in the memory budget, which only a primary's commands use otherwise. */
+const REPLICA_MARGIN_SHARE = 1 / 16;
+const REPLICA_MARGIN_SEGMENTS = 3;
 /** The cost units of one slice of spills and of compaction: about half a millisecond each. */
 const SPILL_BUDGET = 8000;
 const COMPACTION_BUDGET = 1500;
@@ -152,6 +155,15 @@ export class Tier {
   /** Memory and the file are both full, so no value may be added or loaded. */
   get refusesLoads(): boolean {
     return this.#isAbove(1) && this.isFull;
+  }
+
+  /**
+   * Like {@link refusesLoads}, for a replica. Its file never fills at exactly the same entry as the primary's. If it
+   * stopped first, it would never reach the deletes that free its space.
+   */
+  get refusesEntries(): boolean {
+    const marginBytes = REPLICA_MARGIN_SEGMENTS * this.#file.segmentBytes;
+    return this.#isAbove(1 + REPLICA_MARGIN_SHARE + marginBytes / this.#limitBytes) && this.isFull;
   }
 
   /** Later calls of {@link work} have something to do. */
