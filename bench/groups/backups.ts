@@ -41,7 +41,7 @@ const STRINGS: DataSet = {
   keys: KEYS,
 };
 
-const DATA_SETS: Readonly<Record<string, DataSet>> = {
+export const DATA_SETS: Readonly<Record<string, DataSet>> = {
   strings: STRINGS,
   collections: {
     title: 'hashes, lists, sets and sorted sets, each with 200 elements of 40 bytes',
@@ -81,8 +81,21 @@ async function run(context: GroupContext): Promise<string> {
   return parts.join('\n\n');
 }
 
+export interface BackupTimes {
+  readonly keys: number;
+  readonly sizeBytes: number;
+  /** The peak memory of the backup job. */
+  readonly peakBytes: number;
+  readonly backupSeconds: number;
+  readonly restartSeconds: number;
+  readonly restoreSeconds: number;
+  /** Valkey's BGSAVE, and its start from the resulting file. */
+  readonly saveSeconds: number;
+  readonly loadSeconds: number;
+}
+
 /** One data member, two log members and no clients. */
-async function idleTable(context: GroupContext, data: DataSet): Promise<string> {
+export async function measureBackup(context: GroupContext, data: DataSet): Promise<BackupTimes> {
   const { directory, settings } = context;
   const keys = scaled(data.keys, settings);
   const server = await holdfast({ ...SHARD, withoutReplica: true }).start(join(directory, 'ours'));
@@ -101,12 +114,19 @@ async function idleTable(context: GroupContext, data: DataSet): Promise<string> 
   rmSync(join(directory, 'ours'), { recursive: true });
   const [{ manifest, sizeBytes, peakBytes }] = made;
   const restoreSeconds = await medianOf(settings.rounds, () => restore(directory, manifest, keys));
-  const { saveSeconds, loadSeconds } = await peerTimes(context, data, keys);
+  const backupSeconds = median(made.map(({ seconds }) => seconds));
+  const ours = { keys, sizeBytes, peakBytes, backupSeconds, restartSeconds, restoreSeconds };
+  return { ...ours, ...(await peerTimes(context, data, keys)) };
+}
+
+async function idleTable(context: GroupContext, data: DataSet): Promise<string> {
+  const times = await measureBackup(context, data);
+  const { keys, sizeBytes, peakBytes, saveSeconds, loadSeconds } = times;
   const rows = (
     [
-      ['backup; Valkey: `BGSAVE`', median(made.map(({ seconds }) => seconds)), saveSeconds],
-      ['restart; Valkey: loading the RDB file', restartSeconds, loadSeconds],
-      ['restore, until serving; Valkey: `BGSAVE`', restoreSeconds, saveSeconds],
+      ['backup; Valkey: `BGSAVE`', times.backupSeconds, saveSeconds],
+      ['restart; Valkey: loading the RDB file', times.restartSeconds, loadSeconds],
+      ['restore, until serving; Valkey: `BGSAVE`', times.restoreSeconds, saveSeconds],
     ] as const
   ).map(([what, ours, theirs]) => [what, ...[ours, theirs, ours / theirs].map(formatNumber)]);
   return (

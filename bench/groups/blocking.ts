@@ -43,7 +43,7 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
   );
 }
 
-function blpopCase(name: string): ComparedCase {
+export function blpopCase(name: string): ComparedCase {
   const [kind, pushes] = name.split('-');
   const { title, lists } = LISTS[kind];
   return {
@@ -55,7 +55,7 @@ function blpopCase(name: string): ComparedCase {
       ): Promise<() => Promise<Observed>> => {
         // Remove the elements left over from the previous round.
         await request(server, ['FLUSHALL']);
-        return connectWaiters(server.port, seconds, { waiters: WAITERS, lists, pushes: atATime });
+        return connectWaiters(server, seconds, { waiters: WAITERS, lists, pushes: atATime });
       };
       let begin: () => Promise<Observed>;
       return {

@@ -11,6 +11,7 @@ import {
   type Ratio,
   renderComparison,
   type Row,
+  type Run,
 } from '#bench/load/comparison.ts';
 import { isFailure } from '#bench/load/measurement.ts';
 import { PacedBenchmark } from '#bench/load/paced.ts';
@@ -18,21 +19,26 @@ import { fill, runLoad } from '#bench/load/run.ts';
 import { baselineRatios, titleAt, withBaseline } from '#bench/servers/baseline.ts';
 import { holdfast, type HoldfastOptions } from '#bench/servers/holdfast.ts';
 import { durableWithTls } from '#bench/servers/peers.ts';
-import { startWithPeers, stopAll } from '#bench/servers/server.ts';
+import { type Server, startWithPeers, stopAll } from '#bench/servers/server.ts';
 import type { Group, GroupContext } from './group.ts';
 
-const SHARD = { voters: 3, durability: 'sync', tls: true, hasDefaultSize: true } as const;
-const OURS: HoldfastOptions = { ...SHARD, title: 'Holdfast' };
+export const DEFAULT_SHARD = {
+  voters: 3,
+  durability: 'sync',
+  tls: true,
+  hasDefaultSize: true,
+} as const;
+const OURS: HoldfastOptions = { ...DEFAULT_SHARD, title: 'Holdfast' };
 const PORTABLE: HoldfastOptions = {
-  ...SHARD,
+  ...DEFAULT_SHARD,
   title: 'Holdfast, portable',
   nodeOptions: { ioPath: 'portable' },
 };
 const VALKEY = 'Valkey, TLS, appendfsync always';
-const KEYS = 50_000;
+export const KEYS = 50_000;
 const HALF_LOAD = 'half-load';
 
-interface ShardCase {
+export interface ShardCase {
   readonly name: string;
   readonly title: string;
   /** The size of the value for SET, or null for GET. */
@@ -42,7 +48,7 @@ interface ShardCase {
 }
 
 /** The reads come before the larger values replace the data. */
-const CASES: readonly ShardCase[] = [
+export const SHARD_CASES: readonly ShardCase[] = [
   { name: 'set-c1', title: 'SET, 1 client', valueBytes: 64, connections: 1, pipeline: 1 },
   { name: 'set-p1', title: 'SET', valueBytes: 64, connections: 50, pipeline: 1 },
   { name: 'set-p16', title: 'SET, P16', valueBytes: 64, connections: 50, pipeline: 16 },
@@ -50,7 +56,7 @@ const CASES: readonly ShardCase[] = [
   { name: 'get-p16', title: 'GET, P16', valueBytes: null, connections: 50, pipeline: 16 },
   { name: 'set-1k', title: 'SET, P16, 1 KiB', valueBytes: 1024, connections: 50, pipeline: 16 },
 ];
-const NAMES = CASES.map(({ name }) => name);
+const NAMES = SHARD_CASES.map(({ name }) => name);
 
 export const defaultShard: Group = {
   name: 'default-shard',
@@ -69,8 +75,8 @@ async function run({ settings, cases, directory, peers, baseline }: GroupContext
   );
   const rows: Row[] = [];
   try {
-    for (const server of servers) await fill(server, [commandOf(64)], 4 * KEYS, KEYS);
-    for (const one of CASES.filter(({ name }) => cases.includes(name))) {
+    await createKeys(servers);
+    for (const one of SHARD_CASES.filter(({ name }) => cases.includes(name))) {
       const row = await compare(servers, atFullLoad(one), settings);
       rows.push(row);
       if (!cases.includes(HALF_LOAD) || one.connections === 1 || one.pipeline > 1) continue;
@@ -90,16 +96,23 @@ async function run({ settings, cases, directory, peers, baseline }: GroupContext
   return `TLS, 50 clients and 64-byte values unless stated otherwise; ${LEGEND}. ${describeGenerator(rows)}\n\n${renderComparison(titles, rows, ratios)}`;
 }
 
+export async function createKeys(servers: readonly Server[]): Promise<void> {
+  for (const server of servers) await fill(server, [commandOf(64)], 4 * KEYS, KEYS);
+}
+
 function commandOf(valueBytes: number | null): string {
   const key = 'key:__rand_int__';
   return valueBytes === null ? `GET ${key}` : `SET ${key} ${'x'.repeat(valueBytes)}`;
 }
 
-function atFullLoad({ title, valueBytes, connections, pipeline }: ShardCase): ComparedCase {
+/** Uses redis-benchmark, except for a server that needs a trailer, which redis-benchmark cannot send. */
+export function atFullLoad(one: ShardCase): ComparedCase {
+  const { title, valueBytes, connections, pipeline } = one;
   const load = { command: commandOf(valueBytes), connections, pipeline, keys: KEYS };
   return {
     title,
     on: (server) => {
+      if (server.trailer !== undefined) return byGenerator(one, server);
       const paced = new PacedBenchmark(server, load);
       return { prepare: () => paced.learn(), run: (seconds) => paced.run(seconds) };
     },
@@ -107,18 +120,25 @@ function atFullLoad({ title, valueBytes, connections, pipeline }: ShardCase): Co
 }
 
 /** All servers get the same rate: half of the slowest one's. Only the latencies of such a row matter. */
-function atHalfLoad(one: ShardCase, { outcomes }: Row): ComparedCase {
+export function atHalfLoad(one: ShardCase, { outcomes }: Row): ComparedCase {
   const rates = outcomes
     .map(middle)
     .flatMap((outcome) => (isFailure(outcome) ? [] : [outcome.perSecond]));
-  const { connections, pipeline } = one;
-  const load = { commands: [commandOf(one.valueBytes)], connections, pipeline, keys: KEYS };
   const maxPerSecond = Math.min(...rates) / 2;
   return {
     title: `${one.title}, half load`,
-    on: ({ port, caFile }) => ({
-      prepare: () => Promise.resolve(),
-      run: (seconds) => runLoad({ ...load, port, caFile, maxPerSecond, seconds }),
-    }),
+    on: (server) => byGenerator(one, server, maxPerSecond),
+  };
+}
+
+function byGenerator(
+  { valueBytes, connections, pipeline }: ShardCase,
+  { port, caFile, trailer }: Server,
+  maxPerSecond?: number,
+): Run {
+  const load = { commands: [commandOf(valueBytes)], connections, pipeline, keys: KEYS };
+  return {
+    prepare: () => Promise.resolve(),
+    run: (seconds) => runLoad({ ...load, port, caFile, trailer, maxPerSecond, seconds }),
   };
 }

@@ -113,7 +113,7 @@ export function durableCase({
         runLoad({
           port: server.port,
           commands: [await toSend(load, server, VALUE_BYTES)],
-          ...(server.title === WAIT_AOF ? { trailer: 'WAITAOF 1 1 0' } : {}),
+          trailer: server.trailer,
           connections,
           pipeline,
           keys: load.keys,

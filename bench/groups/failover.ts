@@ -22,7 +22,7 @@ export const failover: Group = {
   run,
 };
 
-interface Outcome {
+export interface Outages {
   readonly pauses: readonly Pause[];
   /** The number of primary changes caused by neither a kill nor a switchover. */
   readonly falsePrimaries: number;
@@ -38,7 +38,7 @@ async function run({ settings, cases, directory, baseline }: GroupContext): Prom
     for (const [at, options] of builds.entries()) {
       const server = await holdfast(options).start(`${directory}/${name}-${at}`);
       try {
-        const outcome = await repeat(server, name, repeats);
+        const outcome = await measureOutages(server, name, repeats);
         rows.push(rowOf(`${server.title}, all writers`, outcome, ({ allMs }) => allMs));
         rows.push(rowOf(`${server.title}, slowest writer`, outcome, ({ longestMs }) => longestMs));
       } finally {
@@ -53,7 +53,11 @@ async function run({ settings, cases, directory, baseline }: GroupContext): Prom
   );
 }
 
-async function repeat(server: HoldfastServer, name: string, repeats: number): Promise<Outcome> {
+export async function measureOutages(
+  server: HoldfastServer,
+  name: string,
+  repeats: number,
+): Promise<Outages> {
   const { cluster } = server;
   const logFiles = cluster.members().map(({ logFile }) => logFile);
   const before = countPrimaries(logFiles);
@@ -82,7 +86,7 @@ async function repeat(server: HoldfastServer, name: string, repeats: number): Pr
   return { pauses, falsePrimaries, writes: load.writes, reads: load.reads };
 }
 
-function rowOf(title: string, outcome: Outcome, of: (pause: Pause) => number): string[] {
+function rowOf(title: string, outcome: Outages, of: (pause: Pause) => number): string[] {
   const latencies = new Latencies();
   for (const pause of outcome.pauses) latencies.add(of(pause));
   const values = [latencies.percentile(0.5), latencies.percentile(0.99), latencies.longestMs];

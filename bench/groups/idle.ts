@@ -54,7 +54,32 @@ async function run(context: GroupContext): Promise<string> {
   return tables.join('\n\n');
 }
 
-async function aloneTable({ directory, peers, settings, baseline }: GroupContext): Promise<string> {
+async function aloneTable(context: GroupContext): Promise<string> {
+  const rows = (await measureAlone(context))
+    .flat()
+    .map((one) => [
+      one.title,
+      formatNumber(one.cpuMsPerSecond),
+      mebibytes(one.residentBytes),
+      mebibytes(one.privateBytes),
+    ]);
+  return table(['no clients', 'CPU, ms/s', 'resident', 'private'], rows);
+}
+
+export interface IdleProcess {
+  readonly title: string;
+  readonly cpuMsPerSecond: number;
+  readonly residentBytes: number;
+  readonly privateBytes: number;
+}
+
+/** Returns the processes of each server, starting with Holdfast. */
+export async function measureAlone({
+  directory,
+  peers,
+  settings,
+  baseline,
+}: GroupContext): Promise<IdleProcess[][]> {
   const ours = withBaseline(
     [{ title: 'Holdfast', voters: 3, durability: 'sync', watchMs: OPERATOR_POLL_MS }],
     baseline,
@@ -64,19 +89,15 @@ async function aloneTable({ directory, peers, settings, baseline }: GroupContext
     `${directory}/${ALONE}`,
   );
   try {
-    await delay(SETTLE_MS);
-    const rows = servers.flatMap((server) =>
-      server
-        .pids()
-        .map(async (pid, at) => [
-          `${server.title}, ${ROLES[at]}`,
-          await cpuOver(pid, settings.seconds * settings.rounds),
-          mebibytes(residentBytes(pid)),
-          mebibytes(ownBytes(pid)),
-        ]),
-    );
-    const head = ['no clients', 'CPU, ms/s', 'resident', 'private'];
-    return table(head, await Promise.all(rows));
+    await delay(scaled(SETTLE_MS, settings));
+    const processesOf = (server: Server): Promise<IdleProcess>[] =>
+      server.pids().map(async (pid, at) => ({
+        title: `${server.title}, ${ROLES[at]}`,
+        cpuMsPerSecond: await cpuOver(pid, settings.seconds * settings.rounds),
+        residentBytes: residentBytes(pid),
+        privateBytes: ownBytes(pid),
+      }));
+    return await Promise.all(servers.map((server) => Promise.all(processesOf(server))));
   } finally {
     await stopAll(servers);
   }
@@ -108,7 +129,7 @@ async function clientRows(
       const cpu = await cpuOver(pid, settings.seconds);
       // A normal close would leave the port in TIME_WAIT for a minute.
       for (const socket of sockets) socket.resetAndDestroy();
-      rows.push([`${name}, ${server.title}`, formatNumber(seconds), formatNumber(each), cpu]);
+      rows.push([`${name}, ${server.title}`, ...[seconds, each, cpu].map(formatNumber)]);
     }
   } finally {
     await stopAll(servers);
@@ -117,10 +138,10 @@ async function clientRows(
 }
 
 /** Returns the CPU time of a process in milliseconds per second. */
-async function cpuOver(pid: number, seconds: number): Promise<string> {
+async function cpuOver(pid: number, seconds: number): Promise<number> {
   const before = cpuNanoseconds(pid);
   await delay(seconds * 1000);
-  return formatNumber((cpuNanoseconds(pid) - before) / (seconds * 1e6));
+  return (cpuNanoseconds(pid) - before) / (seconds * 1e6);
 }
 
 async function connect(

@@ -24,7 +24,8 @@ interface Structure {
   readonly count: readonly string[];
 }
 
-interface Growth {
+export interface Growth {
+  readonly items: number;
   readonly beforeBytes: number;
   readonly bytesPerItem: number;
 }
@@ -32,7 +33,7 @@ interface Growth {
 const VALUE = 'x'.repeat(64);
 const EIGHT_FIELDS = [1, 2, 3, 4, 5, 6, 7, 8].map((at) => `f${at} value${at}`).join(' ');
 
-const STRUCTURES: readonly Structure[] = [
+export const STRUCTURES: readonly Structure[] = [
   {
     name: 'strings',
     title: 'string, key of 16 bytes, value of 64',
@@ -87,18 +88,17 @@ const NAMES = STRUCTURES.map(({ name }) => name);
 /** 160 MiB in total, which is more than the log cache holds. */
 const WARM_UP = { command: `SET warm:__rand_int__ ${'x'.repeat(4096)}`, count: 40_000, keys: 10 };
 
+export const ONE_VOTER = holdfast({ title: 'Holdfast', voters: 1, durability: 'async' });
+
 export const memory: Group = { name: 'memory', usual: NAMES, all: NAMES, run };
 
 async function run({ settings, cases, directory, peers }: GroupContext): Promise<string> {
-  const kinds = [
-    holdfast({ title: 'Holdfast', voters: 1, durability: 'async' }),
-    ...peers.map(inMemory),
-  ];
+  const kinds = [ONE_VOTER, ...peers.map(inMemory)];
   const rows: string[][] = [];
   for (const structure of STRUCTURES.filter(({ name }) => cases.includes(name))) {
     const outcomes: (Growth | string)[] = [];
     for (const [at, kind] of kinds.entries()) {
-      const outcome = await measure(
+      const outcome = await measureGrowth(
         kind,
         `${directory}/${structure.name}-${at}`,
         structure,
@@ -121,7 +121,7 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
 }
 
 /** Returns the memory growth, or an error message. */
-async function measure(
+export async function measureGrowth(
   kind: ServerKind,
   directory: string,
   structure: Structure,
@@ -147,7 +147,7 @@ async function grow(server: Server, structure: Structure, settings: Settings): P
   const found = await integer(server, structure.count);
   if (found !== items) throw new Error(`${found} of ${items} items`);
   progress(`${server.title}: ${mebibytes(before)} before, ${mebibytes(after)} after`);
-  return { beforeBytes: before, bytesPerItem: (after - before) / items };
+  return { items, beforeBytes: before, bytesPerItem: (after - before) / items };
 }
 
 async function residentBytesAtRest(server: Server | HoldfastServer): Promise<number> {

@@ -109,7 +109,7 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
   const rows: string[][] = [];
   for (const name of cases) {
     for (const withPair of hasPeer ? [withHoldfast, withValkey] : [withHoldfast]) {
-      const cells = await withPair(directory, (pair) => row(pair, CASES[name], settings));
+      const cells = await withPair(directory, (pair) => row(pair, name, settings));
       progress(`migration, ${cells.join(' | ')}`);
       rows.push(cells);
       rmSync(directory, { recursive: true, force: true });
@@ -125,29 +125,64 @@ async function run({ settings, cases, directory }: GroupContext): Promise<string
   );
 }
 
-async function row(pair: ShardPair, one: Case, settings: Settings): Promise<string[]> {
-  const items = scaled(one.items, settings);
-  const megabytes = (items * one.itemBytes) / 1e6;
-  const title = `${pair.title}: ${formatNumber(megabytes)} MB, ${one.title}`;
-  progress(`migration, ${title}: filling`);
+async function row(pair: ShardPair, name: string, settings: Settings): Promise<string[]> {
+  const title = `${pair.title}: ${CASES[name].title}`;
   try {
-    await one.fill(pair.source, items, randomBytes(one.itemBytes / 2).toString('hex'));
-    await pair.untilNoSnapshot();
-    const cells = await measure(pair, one, megabytes, settings);
-    if ((await one.count(pair.target)) < items) throw new Error('the target is missing items');
-    return [title, ...cells];
+    const { megabytes, seconds, cpuSeconds, before, during } = await measureMigration(
+      pair,
+      name,
+      settings,
+    );
+    const { p99Ms, longestMs, cutOversMs } = during;
+    return [
+      `${title}, ${formatNumber(megabytes)} MB`,
+      ...[seconds, megabytes / seconds].map(formatNumber),
+      ...cpuSeconds.map(describeCpu),
+      ...[median(cutOversMs), Math.max(...cutOversMs), before.p99Ms, p99Ms].map(formatNumber),
+      ratio(p99Ms, before.p99Ms),
+      ...[before.longestMs, longestMs].map(formatNumber),
+    ];
   } catch (error) {
     process.exitCode = 1;
     return [title, cell(`failed: ${(error as Error).message}`)];
   }
 }
 
-async function measure(
+function describeCpu(used: readonly number[]): string {
+  const all = formatNumber(used.reduce((sum, seconds) => sum + seconds));
+  return used.length === 1 ? all : `${formatNumber(used[0])} (${all})`;
+}
+
+export interface Migration {
+  readonly megabytes: number;
+  readonly seconds: number;
+  /** For the source and the target: the CPU time of each process, starting with the primary. */
+  readonly cpuSeconds: readonly (readonly number[])[];
+  readonly before: WriteLatencies;
+  readonly during: WriteLatencies;
+}
+
+/** Fills the source with the data of a case and migrates it. Rejects if the target is missing items. */
+export async function measureMigration(
+  pair: ShardPair,
+  name: string,
+  settings: Settings,
+): Promise<Migration> {
+  const one = CASES[name];
+  const items = scaled(one.items, settings);
+  progress(`migration, ${pair.title}, ${one.title}: filling`);
+  await one.fill(pair.source, items, randomBytes(one.itemBytes / 2).toString('hex'));
+  await pair.untilNoSnapshot();
+  const measured = await migrateUnderLoad(pair, one, settings);
+  if ((await one.count(pair.target)) < items) throw new Error('the target is missing items');
+  return { megabytes: (items * one.itemBytes) / 1e6, ...measured };
+}
+
+async function migrateUnderLoad(
   pair: ShardPair,
   one: Case,
-  megabytes: number,
   settings: Settings,
-): Promise<string[]> {
+): Promise<Omit<Migration, 'megabytes'>> {
   const { source, target } = pair;
   const ports = [source.port, target.port] as const;
   const writing: Writing = { ports, writers: WRITERS, restMs: REST_MS, chased: one.chased() };
@@ -172,34 +207,21 @@ async function measure(
     const startedMs = performance.now();
     await pair.migrate(...one.slots);
     const seconds = (performance.now() - startedMs) / 1000;
-    const cpu = meters.map((read) => read());
-    const { p99Ms, longestMs, cutOversMs } = await latenciesUntil('moved');
-    return [
-      ...[seconds, megabytes / seconds].map(formatNumber),
-      ...cpu,
-      ...[median(cutOversMs), Math.max(...cutOversMs), before.p99Ms, p99Ms].map(formatNumber),
-      ratio(p99Ms, before.p99Ms),
-      ...[before.longestMs, longestMs].map(formatNumber),
-    ];
+    const cpuSeconds = meters.map((read) => read());
+    return { seconds, cpuSeconds, before, during: await latenciesUntil('moved') };
   } finally {
     child.kill();
   }
 }
 
-/** Returns a function that formats the CPU time that the shard has used since this call. */
-function cpuMeter({ pids }: Shard): () => string {
-  const before = pids.map(cpuSeconds);
-  return () => {
-    const used = pids.map((pid, at) => cpuSeconds(pid) - before[at]);
-    const all = used.reduce((sum, seconds) => sum + seconds);
-    return used.length === 1
-      ? formatNumber(all)
-      : `${formatNumber(used[0])} (${formatNumber(all)})`;
-  };
+/** Returns a function that returns the CPU time that each process of the shard has used since this call. */
+function cpuMeter({ pids }: Shard): () => number[] {
+  const before = pids.map(cpuSecondsOf);
+  return () => pids.map((pid, at) => cpuSecondsOf(pid) - before[at]);
 }
 
 /** Returns the CPU time of a process and its exited children, because Valkey sends slots from a fork. */
-function cpuSeconds(pid: number): number {
+function cpuSecondsOf(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) / 100;

@@ -10,9 +10,9 @@ import type { Server } from '#bench/servers/server.ts';
 export interface CommandLoad {
   /**
    * A template (see load/template.ts) with VALUE as the placeholder for the value, or a function that returns the
-   * command for the server at `port`.
+   * command for a server.
    */
-  readonly command: string | ((port: number) => Promise<Command>);
+  readonly command: string | ((server: Server) => Promise<Command>);
   /** The exclusive upper bound of random numbers. */
   readonly keys: number;
   /** True if the value size affects the command. */
@@ -233,10 +233,10 @@ export function withValue(template: string, valueBytes: number): string {
 /** Returns the command that the load sends repeatedly to this server. */
 export async function toSend(
   { command }: CommandLoad,
-  { port }: Server,
+  server: Server,
   valueBytes: number,
 ): Promise<Command> {
-  return typeof command === 'string' ? withValue(command, valueBytes) : await command(port);
+  return typeof command === 'string' ? withValue(command, valueBytes) : await command(server);
 }
 
 /** Returns a title such as `GET, P16`, followed by any non-default parameters. */

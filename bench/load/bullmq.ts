@@ -1,12 +1,17 @@
 /** Captures the command that BullMQ sends to add a job, for use as a load. */
+import { readFileSync } from 'node:fs';
 import { Queue } from 'bullmq';
 import { type Command, Redis } from 'ioredis';
+import type { Endpoint } from '#bench/servers/dial.ts';
 
 const DATA = { to: 'ann@example.com', template: 'welcome', language: 'en' };
 
 /** Returns the arguments of the command that adds a job. The server has its script loaded afterwards. */
-export async function addingOfJob(port: number): Promise<readonly string[]> {
-  const client = new Redis(port, '127.0.0.1', { maxRetriesPerRequest: null });
+export async function addingOfJob({ port, caFile }: Endpoint): Promise<readonly string[]> {
+  const client = new Redis(port, '127.0.0.1', {
+    maxRetriesPerRequest: null,
+    ...(typeof caFile === 'string' && { tls: { ca: readFileSync(caFile) } }),
+  });
   const sent: string[][] = [];
   const send = client.sendCommand.bind(client);
   client.sendCommand = (command: Command, stream) => {

@@ -8,9 +8,13 @@ import { dial, type Dialling } from '#bench/servers/dial.ts';
 import type { Observed } from './measurement.ts';
 
 /** Resolves once connected. A connection that fails ends the process. */
-export function open(port: number, dialling: Omit<Dialling, 'ready'>): Promise<Socket> {
+export function open(
+  port: number,
+  dialling: Omit<Dialling, 'ready'>,
+  caFile?: string,
+): Promise<Socket> {
   return new Promise((resolve) => {
-    const socket = dial({ port }, { ...dialling, ready: () => resolve(socket) });
+    const socket = dial({ port, caFile }, { ...dialling, ready: () => resolve(socket) });
     socket.on('error', (error) => fail(error.message));
   });
 }

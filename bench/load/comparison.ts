@@ -41,7 +41,7 @@ export interface Ratio {
   readonly theirs: string;
 }
 
-interface Rounds {
+export interface Rounds {
   readonly rounds: number;
   readonly seconds: number;
   readonly warmUpSeconds?: number;
@@ -116,7 +116,7 @@ function plain({ perSecond, cpuMicroseconds, generatorCpu }: Measurement): strin
 }
 
 /** At this CPU utilization or above, the load generator counts as the bottleneck. */
-const GENERATOR_BUSY = 0.93;
+export const GENERATOR_BUSY = 0.93;
 
 export const LEGEND =
   'cells show operations per second (p50 / p99 latency of a pipeline in ms; CPU per operation of the serving ' +
@@ -175,17 +175,24 @@ function describe(outcome: Outcome): string {
   return `${formatNumber(perSecond)}${busy} (${latency}; ${formatNumber(cpuMicroseconds)}${rest} µs)`;
 }
 
-/** Divides the throughputs round by round, and returns the median ratio with the first and third quartile. */
-function pairedRatio(ours: readonly Outcome[], theirs: readonly Outcome[]): string {
+/** Divides the throughputs round by round, and returns the first quartile, the median and the third quartile. */
+export function ratioQuartiles(
+  ours: readonly Outcome[],
+  theirs: readonly Outcome[],
+): readonly [number, number, number] {
   const rate = (outcome: Outcome): number => (isFailure(outcome) ? Number.NaN : outcome.perSecond);
   const ratios = ours
     .slice(0, theirs.length)
     .map((outcome, round) => rate(outcome) / rate(theirs[round]))
     .sort((a, b) => a - b);
-  const typical = `**${ratio(median(ratios), 1)}**`;
-  if (ratios.length < 2) return typical;
   const quarter = Math.floor(ratios.length / 4);
-  return `${typical} (${ratios[quarter].toFixed(2)}–${ratios[ratios.length - 1 - quarter].toFixed(2)})`;
+  return [ratios[quarter], median(ratios), ratios[ratios.length - 1 - quarter]];
+}
+
+export function pairedRatio(ours: readonly Outcome[], theirs: readonly Outcome[]): string {
+  const [low, typical, high] = ratioQuartiles(ours, theirs);
+  const range = ours.length < 2 ? '' : ` (${low.toFixed(2)}–${high.toFixed(2)})`;
+  return `**${ratio(typical, 1)}**${range}`;
 }
 
 function quotient(ourRounds: readonly Outcome[], theirRounds: readonly Outcome[]): string {

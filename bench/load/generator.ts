@@ -15,7 +15,7 @@ export interface Load {
   /** Templates (see template.ts); one of them is chosen at random for each command. */
   readonly commands: readonly Command[];
   /** Sent once at the end of each pipeline, and not counted. */
-  readonly trailer?: string;
+  readonly trailer?: string | undefined;
   readonly connections: number;
   readonly pipeline: number;
   /** The exclusive upper bound of random numbers. */
@@ -25,7 +25,7 @@ export interface Load {
   /** Ends the load after this time, measured after a warm-up. */
   readonly seconds?: number;
   /** Limits the rate of commands over all connections. */
-  readonly maxPerSecond?: number;
+  readonly maxPerSecond?: number | undefined;
 }
 
 export interface LoadResult {
@@ -155,7 +155,9 @@ class Generator {
     socket.on('close', () => {
       if (repliesLeft > 0) this.#fail(new Error('the server closed a connection'));
     });
-    return { ready: ready.promise, answered: answered.promise, start: send };
+    // Connections with a limited rate start at different times, so that they do not send in bursts.
+    const start = periodMs === 0 ? send : () => void setTimeout(send, Math.random() * periodMs);
+    return { ready: ready.promise, answered: answered.promise, start };
   }
 
   #fail(error: Error): void {

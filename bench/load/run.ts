@@ -71,11 +71,12 @@ export interface Waiting {
 
 /** Connects clients that block on lists, and one that pushes. Resolves with a function that starts the load. */
 export function connectWaiters(
-  port: number,
+  { port, caFile }: Endpoint,
   seconds: number,
   { waiters, lists, pushes }: Waiting,
 ): Promise<() => Promise<Observed>> {
-  return connectedProcess(WAITERS, port, seconds, waiters, lists, pushes);
+  const tls = typeof caFile === 'string' ? [caFile] : [];
+  return connectedProcess(WAITERS, port, seconds, waiters, lists, pushes, ...tls);
 }
 
 /**

@@ -1,7 +1,7 @@
 /**
  * Runs clients that block in BLPOP and one client that pushes: `node waiters-process.ts PORT SECONDS WAITERS LISTS
- * PUSHES` (protocol in client-process.ts). One operation is one delivered push, and PUSHES are in flight at a time.
- * Pushes go to the lists in round-robin order, so that each finds a blocked client.
+ * PUSHES [CA_FILE]` (protocol in client-process.ts). One operation is one delivered push, and PUSHES are in flight at a
+ * time. Pushes go to the lists in round-robin order, so that each finds a blocked client.
  */
 import type { Socket } from 'node:net';
 import { fail, open, report, awaitStart } from './client-process.ts';
@@ -11,6 +11,7 @@ import { encode } from './template.ts';
 const VALUE_BYTES = 64;
 
 const [port, seconds, waiters, lists, pushes] = process.argv.slice(2).map(Number);
+const caFile = process.argv.at(7);
 const buffer = new Uint8Array(1 << 16);
 
 /** Names and values have a fixed length, so replies do too. */
@@ -62,16 +63,20 @@ const received = (bytes: Uint8Array, length: number): void => {
   const reply = Buffer.from(bytes.buffer, bytes.byteOffset, length).toString('latin1');
   if (!reply.startsWith(':')) fail(reply);
 };
-const pusher = await open(port, { buffer, received });
+const pusher = await open(port, { buffer, received }, caFile);
 const waiting = Array.from({ length: waiters }, async (_, at): Promise<void> => {
   const wait = encode(['BLPOP', nameOf(at % lists), '0']);
-  const socket: Socket = await open(port, {
-    buffer,
-    received: (bytes, length) => {
-      socket.write(wait);
-      delivered(bytes, length);
+  const socket: Socket = await open(
+    port,
+    {
+      buffer,
+      received: (bytes, length) => {
+        socket.write(wait);
+        delivered(bytes, length);
+      },
     },
-  });
+    caFile,
+  );
   socket.write(wait);
 });
 await Promise.all(waiting);

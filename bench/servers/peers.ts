@@ -49,8 +49,15 @@ function secured(
   persistence: readonly string[],
   files: CertificateFiles,
 ): ServerKind {
-  const config = [
-    ...persistence,
+  const config = [...persistence, ...tlsConfig(files)];
+  return {
+    title,
+    start: (directory) => startPeer(program, title, directory, config, files.ca),
+  };
+}
+
+function tlsConfig(files: CertificateFiles): string[] {
+  return [
     '--tls-cert-file',
     files.certificate,
     '--tls-key-file',
@@ -59,20 +66,25 @@ function secured(
     files.ca,
     '--tls-auth-clients',
     'no',
+    '--tls-replication',
+    'yes',
   ];
-  return {
-    title,
-    start: (directory) => startPeer(program, title, directory, config, files.ca),
-  };
 }
 
 /**
  * Valkey's strongest durability: a primary and a replica that both sync their append-only file. A client that sends
- * `WAITAOF 1 1 0` waits for both.
+ * `WAITAOF 1 1 0` waits for both. With a certificate, clients and replication use TLS.
  */
-export function waitAof(): ServerKind {
+export function waitAof(files?: CertificateFiles): ServerKind {
   const title = 'Valkey, primary + replica, WAITAOF 1 1';
-  return { title, start: (directory) => startPair('valkey-server', title, directory, DURABLE) };
+  const config = files === undefined ? DURABLE : [...DURABLE, ...tlsConfig(files)];
+  return {
+    title,
+    start: async (directory) => ({
+      ...(await startPair('valkey-server', title, directory, config, files?.ca)),
+      trailer: 'WAITAOF 1 1 0',
+    }),
+  };
 }
 
 /** A primary and a replica, without snapshots and log. */
@@ -128,10 +140,11 @@ async function startPair(
   title: string,
   directory: string,
   config: readonly string[],
+  caFile: string | null = null,
 ): Promise<ReplicatedServer> {
-  const primary = await startPeer(program, title, `${directory}/primary`, config);
+  const primary = await startPeer(program, title, `${directory}/primary`, config, caFile);
   const following = [...config, '--replicaof', `127.0.0.1 ${primary.port}`];
-  const replica = await startPeer(program, title, `${directory}/replica`, following);
+  const replica = await startPeer(program, title, `${directory}/replica`, following, caFile);
   const deadlineMs = performance.now() + 30_000;
   while (!(await request(replica, ['INFO', 'replication'])).includes('link_status:up')) {
     if (performance.now() > deadlineMs) throw new Error(`the replica of ${title} does not connect`);

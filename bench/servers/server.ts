@@ -4,6 +4,8 @@ import type { Endpoint } from './dial.ts';
 export interface Server extends Endpoint {
   /** The heading of its column. */
   readonly title: string;
+  /** A command that must follow each pipeline of writes to make them durable. */
+  readonly trailer?: string;
   /** Returns its process IDs, starting with the process that serves clients. */
   pids(): readonly number[];
   stop(): Promise<void>;
