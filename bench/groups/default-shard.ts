@@ -35,7 +35,7 @@ const PORTABLE: HoldfastOptions = {
   nodeOptions: { ioPath: 'portable' },
 };
 const VALKEY = 'Valkey, TLS, appendfsync always';
-export const KEYS = 50_000;
+const KEYS = 50_000;
 const HALF_LOAD = 'half-load';
 
 export interface ShardCase {
@@ -96,8 +96,8 @@ async function run({ settings, cases, directory, peers, baseline }: GroupContext
   return `TLS, 50 clients and 64-byte values unless stated otherwise; ${LEGEND}. ${describeGenerator(rows)}\n\n${renderComparison(titles, rows, ratios)}`;
 }
 
-export async function createKeys(servers: readonly Server[]): Promise<void> {
-  for (const server of servers) await fill(server, [commandOf(64)], 4 * KEYS, KEYS);
+export async function createKeys(servers: readonly Server[], writes = 4 * KEYS): Promise<void> {
+  for (const server of servers) await fill(server, [commandOf(64)], writes, KEYS);
 }
 
 function commandOf(valueBytes: number | null): string {

@@ -191,7 +191,8 @@ export function ratioQuartiles(
 
 export function pairedRatio(ours: readonly Outcome[], theirs: readonly Outcome[]): string {
   const [low, typical, high] = ratioQuartiles(ours, theirs);
-  const range = ours.length < 2 ? '' : ` (${low.toFixed(2)}–${high.toFixed(2)})`;
+  const range =
+    Math.min(ours.length, theirs.length) < 2 ? '' : ` (${low.toFixed(2)}–${high.toFixed(2)})`;
   return `**${ratio(typical, 1)}**${range}`;
 }
 

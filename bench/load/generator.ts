@@ -83,12 +83,14 @@ class Generator {
       await this.#done.promise;
     }
     const to = this.#mark();
+    // The last replies can be late only because the load ends: WAITAOF then waits for a periodic acknowledgement.
+    const [p50Ms, p99Ms] = [0.5, 0.99].map((part) => this.#latencies.percentile(part));
     this.#stopping = true;
     await this.#done.promise;
     return {
       perSecond: ((to.commands - from.commands) * 1000) / (to.atMs - from.atMs),
-      p50Ms: this.#latencies.percentile(0.5),
-      p99Ms: this.#latencies.percentile(0.99),
+      p50Ms,
+      p99Ms,
       longestMs: this.#latencies.longestMs,
       commands: this.#commands,
       generatorCpu: (to.cpuMs - from.cpuMs) / (to.atMs - from.atMs),

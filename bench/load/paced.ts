@@ -5,6 +5,7 @@ import { benchmark, type BenchmarkLoad } from './redis-benchmark.ts';
 
 const MIN_REQUESTS = 2_000;
 const MIN_ROUND_REQUESTS = 500;
+const LEARN_SECONDS = 4;
 
 export class PacedBenchmark {
   readonly #server: Server;
@@ -16,11 +17,17 @@ export class PacedBenchmark {
     this.#load = load;
   }
 
-  /** Calibrates the rate with a short run, which is also a warm-up. */
+  /** Calibrates the rate with a short run, which is also a warm-up. A tiny run first bounds its duration. */
   async learn(): Promise<void> {
     const { pipeline, connections } = this.#load;
     const requests = MIN_REQUESTS * pipeline * (connections === 1 ? 1 : 2);
-    this.#perSecond = (await benchmark(this.#server, this.#load, requests)).perSecond;
+    const { perSecond } = await benchmark(
+      this.#server,
+      this.#load,
+      Math.max(100, 2 * pipeline * connections),
+    );
+    const bounded = Math.min(requests, Math.ceil(perSecond * LEARN_SECONDS));
+    this.#perSecond = (await benchmark(this.#server, this.#load, bounded)).perSecond;
   }
 
   requests(seconds: number): number {
