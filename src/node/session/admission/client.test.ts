@@ -90,6 +90,19 @@ test('while loading, only commands with the loading flag run; before the first s
   expect(client.send('auth', 'x')).toBe('-LOADING Redis is loading the dataset in memory\r\n');
 });
 
+test('a member that is catching up neither accepts nor rejects a password', () => {
+  const host = new TestHost();
+  const client = host.connect();
+  host.loaded = false;
+  for (const line of ['auth default x', 'auth new x', 'hello 2 setname a auth default x']) {
+    expect(client.send(...line.split(' '))).toMatch(/^-LOADING /);
+  }
+  expect(client.send('hello', '2')).toContain('server');
+  host.loaded = true;
+  expect(client.send('auth', 'default', 'x')).toBe('+OK\r\n');
+  expect(client.send('auth', 'new', 'x')).toMatch(/^-WRONGPASS /);
+});
+
 test.each([[['multi']], [['watch', 'k']], [['select', '0']]])(
   'no later command runs after a %s that arrived before the users were loaded',
   (command) => {

@@ -75,7 +75,8 @@ export function admit<S extends Client>(session: S, host: AdmissionHost<S>, args
     refuseUnknown(session, host, args);
     return;
   }
-  if (host.users.revision === 0) {
+  // A member that replays its log has the users of an earlier time, whose passwords may have been replaced since.
+  if (host.users.revision === 0 || (!host.loaded && isLogin(entry, args))) {
     refuseTooEarly(session, host, entry);
     return;
   }
@@ -90,6 +91,12 @@ export function admit<S extends Client>(session: S, host: AdmissionHost<S>, args
     return;
   }
   admitKnown(session, host, entry, args);
+}
+
+function isLogin({ fullName }: CommandEntry, args: Arguments): boolean {
+  if (fullName !== 'hello') return fullName === 'auth';
+  for (let at = 2; at < args.count; at++) if (args.equalsIgnoreCase(at, 'AUTH')) return true;
+  return false;
 }
 
 /** Admits a well-formed command, for the first time or after it was parked. */
