@@ -4,10 +4,30 @@
  */
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { build } from 'rolldown';
 import { buildsInto } from '../rolldown.config.ts';
 
 const ROOT = join(import.meta.dirname, '..');
+
+/**
+ * Builds all programs inside `folder`, and returns the value for HOLDFAST_PROGRAMS.
+ * @param replaced the text to use instead of some source files, by URL.
+ */
+export async function buildPrograms(
+  folder: string,
+  replaced: ReadonlyMap<string, string> = new Map(),
+): Promise<string> {
+  cpSync(join(ROOT, 'package.json'), join(folder, 'package.json'));
+  const programs = join(folder, 'dist');
+  const replace = { name: 'replace', load: (id: string) => replaced.get(pathToFileURL(id).href) };
+  for (const options of buildsInto(programs, 'optional')) {
+    await build({ ...options, plugins: [replaced.size > 0 && replace, options.plugins] });
+  }
+  const page = join(ROOT, 'src/console/static');
+  if (existsSync(page)) cpSync(page, join(programs, 'console/static'), { recursive: true });
+  return programs;
+}
 
 export async function setup(): Promise<(() => void) | undefined> {
   // Vitest calls this function once for each project.
@@ -18,12 +38,7 @@ export async function setup(): Promise<(() => void) | undefined> {
   mkdirSync(caches, { recursive: true });
   // Each run has its own folder, because a concurrent run may have other sources.
   const folder = mkdtempSync(join(caches, 'test-'));
-  cpSync(join(ROOT, 'package.json'), join(folder, 'package.json'));
-  const programs = join(folder, 'dist');
-  for (const options of buildsInto(programs, 'optional')) await build(options);
-  const page = join(ROOT, 'src/console/static');
-  if (existsSync(page)) cpSync(page, join(programs, 'console/static'), { recursive: true });
-  process.env['HOLDFAST_PROGRAMS'] = programs;
+  process.env['HOLDFAST_PROGRAMS'] = await buildPrograms(folder);
   process.env['NODE_COMPILE_CACHE'] ??= join(folder, 'compiled');
   return () => rmSync(folder, { recursive: true, force: true });
 }

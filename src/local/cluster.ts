@@ -407,6 +407,16 @@ export class LocalCluster {
     return this.#member(name).process.kill(signal);
   }
 
+  /** Kills a member and keeps it down. Returns the function that starts it again, unless it has been removed. */
+  async halt(name: string): Promise<() => void> {
+    const member = this.#member(name);
+    member.process.kill('SIGKILL');
+    await member.process.stop();
+    return () => {
+      if (!this.#stopping && this.#processes?.all.get(name) === member) member.process.start();
+    };
+  }
+
   /** Stops a member gracefully and starts it again, without waiting until it is ready. */
   restart(name: string): Promise<void> {
     return this.#serialized(async () => {

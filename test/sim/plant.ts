@@ -34,7 +34,7 @@ export function mutantCalled(name: string, mutants: readonly Mutant[] = MUTANTS)
   return mutant;
 }
 
-function sourcesOf(mutant: Mutant): ReadonlyMap<string, string> {
+export function sourcesOf(mutant: Mutant): ReadonlyMap<string, string> {
   const root = new URL('../../', import.meta.url);
   const patched = new Map<string, string>();
   for (const { file, find, replace } of mutant.patches) {

@@ -64,7 +64,7 @@ export const LOCAL_GROUPS: readonly Group[] = [
     name: 'system:serial',
     phase: 3,
     workers: 'serial',
-    include: ['allocations', 'conformance', 'crash', 'docs', 'wire'].flatMap((folder) =>
+    include: ['allocations', 'chaos', 'conformance', 'crash', 'docs', 'wire'].flatMap((folder) =>
       testsIn(`test/${folder}`),
     ),
     exclude: LOAD_TOLERANT,

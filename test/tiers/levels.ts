@@ -120,6 +120,7 @@ export function fullRun(seed: number): Level {
   return {
     setupOption: '--full',
     environment: {
+      CHAOS_FULL: '1',
       COPY_FULL: '1',
       E2E_FULL: '1',
       FOLLOW_FULL: '1',
@@ -155,6 +156,7 @@ export function fullRun(seed: number): Level {
       system('shards', ...filesIn('crash', 'many-shards')),
       system('tiering', ...filesIn('crash', 'tiering')),
       system('crashes', ...testsIn('test/crash', 'test/released')),
+      system('chaos', ...testsIn('test/chaos')),
       system('memory', ...filesIn('wire', 'memory-shifts')),
       system('clients', ...testsIn('test/wire', 'test/allocations')),
       onPortablePath('clients', 'src/node/net', 'test/wire'),

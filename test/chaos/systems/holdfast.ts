@@ -1,0 +1,300 @@
+/**
+ * The system under test: a cluster with TLS, encryption, users, indexes, data tiering and an archive, and its standby.
+ */
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { Prng } from '#base/prng.ts';
+import { Connection } from '#clients/redis/connection.ts';
+import { openSocket } from '#clients/redis/socket.ts';
+import { issue, memberUri } from '#control/pki/certificate.ts';
+import { type ClusterEvent, LocalCluster } from '#local/cluster.ts';
+import { clusterFiles, writeFile } from '#local/files.ts';
+import { LOOPBACK } from '#local/ports.ts';
+import type { Programs } from '../builds.ts';
+import { inTime } from '../load/client.ts';
+import { INDEXES } from '../load/workloads.ts';
+import { type Options, RELEASE } from '../options.ts';
+import { pick } from '../plan.ts';
+import type { Timeline } from '../report/timeline.ts';
+import { compareCopies } from './copies.ts';
+import {
+  define,
+  type Desired,
+  keyFile,
+  passwordOf,
+  type UserName,
+  writeManifest,
+} from './manifests.ts';
+import { Members } from './members.ts';
+import {
+  type Administration,
+  CONNECT_TIMEOUT_MS,
+  eventually,
+  type Host,
+  PATIENCE_MS,
+  type ProcessInfo,
+  type Route,
+  type System,
+} from './system.ts';
+
+const MIB = 1024 * 1024;
+const BASE_PORTS = { main: 7000, standby: 8000 };
+/** Small files make snapshots and log compaction frequent. */
+const NODE_OPTIONS = { segmentBytes: 4 * MIB, snapshotLogBytes: 4 * MIB };
+/** The default container limits. */
+const LIMITS_MIB = { data: 512, log: 192, companion: 512 };
+
+export interface HoldfastOptions {
+  readonly folder: string;
+  readonly timeline: Timeline;
+  readonly options: Options;
+  readonly programs: Programs;
+}
+
+export class Holdfast implements System, Administration {
+  readonly title: string;
+  readonly administration = this;
+  readonly route: Route;
+  readonly #options: HoldfastOptions;
+  readonly #members: Members;
+  readonly #main: LocalCluster;
+  readonly #standby: LocalCluster;
+  /** The shards that have lost no volume since the last recovery. */
+  #intact = new Set<string>();
+  #desired: Desired;
+
+  constructor(given: HoldfastOptions) {
+    const { folder, timeline, options, programs } = given;
+    this.#options = given;
+    const variant = options.upgrade
+      ? `, upgraded from ${RELEASE}`
+      : options.bug === null
+        ? ''
+        : `, with the planted bug ${options.bug}`;
+    this.title = `Holdfast with a standby${variant}`;
+    this.#desired = { numShards: 2, hasTiering: !options.upgrade, active: 0, offered: 0 };
+    this.#members = new Members(folder, timeline, programs);
+    this.#main = this.#create('main');
+    this.#standby = this.#create('standby');
+    const random = new Prng(options.seed);
+    this.route = {
+      guess: () => Promise.resolve(`${LOOPBACK}:${pick(random, this.#main.endpoints).port}`),
+      connect: (address) => this.#logIn('app', address, this.#main.ca ?? ''),
+    };
+  }
+
+  async start(): Promise<void> {
+    await this.#main.start();
+    await this.#untilArchived(0);
+    await this.#standby.start();
+    for (const { name, schema } of Object.values(INDEXES)) {
+      await eventually(`the index ${name}`, async () => {
+        const connection = await this.#logIn(
+          'admin',
+          await this.route.guess(),
+          this.#main.ca ?? '',
+        );
+        const reply = await connection
+          .call(['FT.CREATE', name, ...schema.split(' ')])
+          .catch(String);
+        connection.close();
+        return /^OK$|already exists/.test(reply) ? '' : reply;
+      });
+    }
+    await this.recover(false);
+  }
+
+  hosts(): Host[] {
+    return this.#clusters.flatMap((cluster) => this.#members.hostsOf(cluster));
+  }
+
+  processes(): ProcessInfo[] {
+    const members = this.#clusters.flatMap((cluster) => cluster.members());
+    return this.#members.processes(
+      (name) => LIMITS_MIB[members.find((one) => one.name === name)?.kind ?? 'companion'],
+    );
+  }
+
+  primaryOf(shard: string): Promise<string | null> {
+    const views = this.#clusters.flatMap(({ name, observation }) =>
+      (observation?.shards ?? []).filter((view) => `${name}-${view.name}` === shard),
+    );
+    return Promise.resolve(views[0]?.primary?.name ?? null);
+  }
+
+  async recover(isLast: boolean): Promise<void> {
+    const healedMs = Date.now();
+    await this.#untilHealthy();
+    for (const name of isLast ? this.#members.outdated : []) {
+      this.#members.upgrade(name);
+      await this.#untilHealthy();
+    }
+    await this.#untilReplicated(healedMs);
+    await this.#apply({ active: this.#desired.offered });
+    this.#intact = new Set(this.hosts().map(({ shard }) => shard));
+  }
+
+  async compareCopies(): Promise<void> {
+    const { folder, timeline } = this.#options;
+    const { active, offered, hasTiering } = this.#desired;
+    const timeMs = Date.now();
+    await this.#untilReplicated(timeMs);
+    const keys = join(folder, 'archive-key');
+    writeFile(keys, keyFile(active, offered));
+    const manifest = writeManifest(folder, 'restored', this.#desired);
+    const time = new Date(timeMs).toISOString();
+    await compareCopies({
+      timeline,
+      hasTiering: hasTiering && this.#options.options.workloads.includes('documents'),
+      main: this.#main,
+      standby: this.#standby,
+      restore: [join(folder, 'volume.archive'), 'main', manifest, '--at', time, '--key-file', keys],
+      restoreInto: join(folder, 'restore'),
+      logIn: (address, ca) => this.#logIn('admin', address, ca),
+    });
+  }
+
+  async stop(keepsData: boolean): Promise<void> {
+    await Promise.all(this.#clusters.map((cluster) => cluster.stop()));
+    await this.#members.close();
+    if (!keepsData) rmSync(this.#options.folder, { recursive: true });
+  }
+
+  async reshard(): Promise<string> {
+    const numShards = this.#desired.numShards === 2 ? 3 : 2;
+    await this.#apply({ numShards });
+    return `to ${numShards} shards`;
+  }
+
+  async rotate(): Promise<string> {
+    const offered = this.#desired.active + 1;
+    await this.#apply({ offered });
+    for (const cluster of this.#clusters) {
+      const files = clusterFiles(this.#options.folder, cluster.name);
+      writeFile(files.encryptionKey, keyFile(offered, offered), 0o600);
+      await renewCertificates(cluster, files);
+    }
+    return `certificates, passwords and encryption keys, to generation ${offered}`;
+  }
+
+  upgradeOne(seed: number): string {
+    const { outdated } = this.#members;
+    if (outdated.length === 0) return '';
+    const name = pick(new Prng(seed), outdated);
+    this.#members.upgrade(name);
+    return name;
+  }
+
+  killCompanion(seed: number): string {
+    const name = pick(new Prng(seed), ['archiver', 'replicator']);
+    return this.#members.signal(name, 'SIGKILL') ? name : '';
+  }
+
+  mayLoseVolume({ shard }: Host): boolean {
+    return this.#intact.delete(shard);
+  }
+
+  get #clusters(): LocalCluster[] {
+    return [this.#standby, this.#main];
+  }
+
+  #create(role: keyof typeof BASE_PORTS): LocalCluster {
+    const { folder } = this.#options;
+    const cluster: LocalCluster = new LocalCluster({
+      definition: define(folder, role, this.#desired),
+      directory: folder,
+      basePort: BASE_PORTS[role],
+      readyWithinMs: PATIENCE_MS,
+      memberProgram: this.#members.launcher,
+      nodeOptions: NODE_OPTIONS,
+      onEvent: (event) => this.#onEvent(cluster, event),
+    });
+    return cluster;
+  }
+
+  #onEvent(cluster: LocalCluster, event: ClusterEvent): void {
+    const { timeline } = this.#options;
+    this.#members.onEvent(cluster, event);
+    if (event.type === 'gone') this.#intact.delete(event.name.replace(/-\d+$/, ''));
+    // No fault damages synced data, or lasts long enough for the liveness probe.
+    if (['blocked', 'damaged', 'stuck', 'disk-gone'].includes(event.type)) {
+      timeline.violation(`${cluster.name}: ${JSON.stringify(event)}`);
+    } else if ('message' in event) timeline.log(`${cluster.name}: ${event.message}`);
+  }
+
+  async #apply(change: Partial<Desired>): Promise<void> {
+    this.#desired = { ...this.#desired, ...change };
+    await this.#standby.follow(define(this.#options.folder, 'standby', this.#desired));
+    await this.#main.follow(define(this.#options.folder, 'main', this.#desired));
+  }
+
+  #untilHealthy(): Promise<void> {
+    return eventually('all members to be ready and resharding to end', async () => {
+      await Promise.all(this.#clusters.map((cluster) => cluster.refresh()));
+      const reasons = this.#clusters.flatMap(({ observation: seen }) =>
+        seen === null ? 'no status' : [...seen.missing, ...seen.changing, seen.refused],
+      );
+      return reasons.filter((reason) => reason !== '').join('; ');
+    });
+  }
+
+  async #untilArchived(timeMs: number): Promise<void> {
+    const { archiving } = this.#main;
+    const gaps = (): readonly object[] => archiving.status?.gaps ?? [];
+    await eventually('the archive to reach the present', () => {
+      const isCurrent = archiving.status?.windows.some(({ toMs }) => toMs > timeMs) === true;
+      return isCurrent || gaps().length > 0 ? '' : JSON.stringify(archiving.status);
+    });
+    if (gaps().length > 0) throw new Error(`the archive has gaps: ${JSON.stringify(gaps())}`);
+  }
+
+  async #untilReplicated(timeMs: number): Promise<void> {
+    await this.#untilArchived(timeMs);
+    await eventually('the standby to catch up', () => {
+      const { status } = this.#standby.following;
+      const isCurrent = status?.streams?.every(({ time }) => Date.parse(time) > timeMs);
+      return isCurrent === true ? '' : JSON.stringify(status);
+    });
+  }
+
+  async #logIn(user: UserName, address: string, ca: string): Promise<Connection> {
+    const socket = await openSocket(address, { ca, names: [LOOPBACK] }, CONNECT_TIMEOUT_MS);
+    const connection = new Connection(socket, address);
+    try {
+      await inTime(
+        connection,
+        connection.call(['AUTH', user, passwordOf(user, this.#desired.active)]),
+      );
+      return connection;
+    } catch (error) {
+      connection.close();
+      throw error;
+    }
+  }
+}
+
+/** Replaces the members' peer and client certificates, which they load without a restart. */
+async function renewCertificates(
+  cluster: LocalCluster,
+  files: ReturnType<typeof clusterFiles>,
+): Promise<void> {
+  for (const { name } of cluster.members()) {
+    for (const side of ['peer', 'client'] as const) {
+      const [certificate, key] = ['crt', 'key'].map((end) =>
+        readFileSync(join(files.pki, `${side}-ca.${end}`), 'utf8'),
+      );
+      const renewed = await issue({
+        ca: { certificate, key },
+        commonName: name,
+        dnsNames: ['localhost'],
+        ...(side === 'peer'
+          ? { ipAddresses: [LOOPBACK], uris: [memberUri(cluster.clusterId)] }
+          : { ipAddresses: [LOOPBACK, '::1'], usages: ['server'] }),
+      });
+      if (!cluster.members().some((member) => member.name === name)) break;
+      const folder = files.member(name)[`${side}Tls`];
+      writeFile(join(folder, 'tls.key'), renewed.key, 0o600);
+      writeFile(join(folder, 'tls.crt'), renewed.certificate);
+    }
+  }
+}

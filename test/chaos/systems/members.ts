@@ -1,0 +1,202 @@
+/**
+ * Makes the members of local clusters hosts: each gets its own disk, group ID and program. Local mode starts a
+ * launcher, which waits for that assignment and then becomes the member. Any exit that no fault explains is a
+ * violation.
+ */
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ClusterEvent, LocalCluster, LocalMember } from '#local/cluster.ts';
+import { clusterFiles, writeFile } from '#local/files.ts';
+import { NODE_MAIN } from '#local/programs.ts';
+import type { Programs } from '../builds.ts';
+import { Disk } from '../machine/disk.ts';
+import { admit } from '../machine/firewall.ts';
+import { run } from '../machine/run.ts';
+import type { Timeline } from '../report/timeline.ts';
+import { FIRST_GID, type Host, type ProcessInfo } from './system.ts';
+
+const MIB = 1024 * 1024;
+const SURVIVOR = 'main-0002-001';
+/** A member exits if it cannot write to a full disk, and after its shard has replaced it. */
+const EXPECTED_EXIT = /ENOSPC|no space left|restarting as a new member/i;
+/** Replaces the resident limit of the manifest, so that most documents are cold. */
+const RESIDENT_BYTES = 32 * MIB;
+const LAUNCHER = `
+import { existsSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+const path = new URL(process.argv[process.argv.indexOf('--member') + 1], import.meta.url);
+while (!existsSync(path)) await sleep(20);
+const { gid, program } = JSON.parse(readFileSync(path, 'utf8'));
+const at = process.argv.indexOf('--max-resident-bytes');
+if (at > 0) process.argv[at + 1] = '${RESIDENT_BYTES}';
+process.setgid(gid);
+await import(program);
+`;
+
+interface Assignment {
+  readonly gid: number;
+  readonly disk: Disk;
+  /** The latest use of the disk. */
+  work: Promise<unknown>;
+  program: string;
+  isGone: boolean;
+}
+
+export class Members {
+  readonly launcher: string;
+  readonly #folder: string;
+  readonly #timeline: Timeline;
+  readonly #powerOff: string;
+  readonly #assignments = new Map<string, Assignment>();
+  readonly #pids = new Map<string, number>();
+  /** The processes that a fault has ended. */
+  readonly #doomed = new Set<number>();
+  readonly #cleanUps: Promise<unknown>[] = [];
+  /** The program of new members. */
+  #program: string;
+  #nextGid = FIRST_GID;
+
+  constructor(folder: string, timeline: Timeline, { powerOff, releasedMember }: Programs) {
+    this.#folder = folder;
+    this.#timeline = timeline;
+    this.#powerOff = powerOff;
+    this.#program = releasedMember ?? NODE_MAIN;
+    this.launcher = join(folder, 'hosts', 'launcher.mjs');
+    mkdirSync(join(folder, 'hosts'), { recursive: true });
+    writeFileSync(this.launcher, LAUNCHER);
+  }
+
+  /** The members that still run the released program. */
+  get outdated(): string[] {
+    return [...this.#assignments].flatMap(([name, { program }]) =>
+      program === NODE_MAIN ? [] : name,
+    );
+  }
+
+  onEvent(cluster: LocalCluster, event: ClusterEvent): void {
+    if (event.type === 'started') {
+      this.#pids.set(event.name, event.pid);
+      const isMember = event.name.startsWith(`${cluster.name}-`);
+      if (isMember && !this.#assignments.has(event.name)) this.#assign(cluster.name, event.name);
+    } else if (event.type === 'exited') {
+      const isExplained =
+        this.#doomed.delete(this.#pids.get(event.name) ?? 0) || event.restartInMs === null;
+      this.#pids.delete(event.name);
+      if (!isExplained) this.#cleanUps.push(this.#judgeExit(event));
+    } else if (event.type === 'gone') this.#remove(event.name);
+  }
+
+  hostsOf(cluster: LocalCluster): Host[] {
+    return cluster.members().flatMap((member) => {
+      const assignment = this.#assignments.get(member.name);
+      return assignment === undefined ? [] : this.#hostOf(cluster, member, assignment);
+    });
+  }
+
+  processes(limitOf: (name: string) => number): ProcessInfo[] {
+    return [...this.#pids].map(([name, pid]) => ({ name, pid, limitBytes: limitOf(name) * MIB }));
+  }
+
+  /** Returns false if the process is not running. Local mode restarts a process that exits. */
+  signal(name: string, signal: NodeJS.Signals): boolean {
+    const pid = this.#pids.get(name);
+    if (pid === undefined) return false;
+    if (signal === 'SIGKILL' || signal === 'SIGTERM') this.#doomed.add(pid);
+    return process.kill(pid, signal);
+  }
+
+  /** Restarts a member gracefully with the current program. From then on, new members get that program too. */
+  upgrade(name: string): void {
+    const assignment = this.#assignments.get(name);
+    if (assignment === undefined) return;
+    this.#program = NODE_MAIN;
+    assignment.program = NODE_MAIN;
+    void this.#use(assignment, () => {
+      this.#publish(name, assignment);
+      this.signal(name, 'SIGTERM');
+    });
+  }
+
+  /** Call it after the members have stopped. The images stay. */
+  async close(): Promise<void> {
+    const unmounts = [...this.#assignments.values()].map((one) =>
+      this.#use(one, () => one.disk.unmount()),
+    );
+    await Promise.allSettled([...this.#cleanUps, ...unmounts]);
+  }
+
+  #assign(cluster: string, name: string): void {
+    const gid = this.#nextGid++;
+    const disk = new Disk(join(this.#folder, 'disks', `${name}.${gid}`), this.#powerOff);
+    const assignment = {
+      gid,
+      disk,
+      work: Promise.resolve(),
+      program: this.#program,
+      isGone: false,
+    };
+    this.#assignments.set(name, assignment);
+    this.#use(assignment, async () => {
+      await Promise.all([disk.create(), admit(gid)]);
+      if (assignment.isGone) return;
+      symlinkSync(disk.data, clusterFiles(this.#folder, cluster).member(name).data);
+      this.#publish(name, assignment);
+    }).catch((error: Error) =>
+      this.#timeline.violation(`cannot create the disk of ${name}: ${error.message}`),
+    );
+  }
+
+  #publish(name: string, { gid, program, isGone }: Assignment): void {
+    if (!isGone) writeFile(join(this.#folder, 'hosts', name), JSON.stringify({ gid, program }));
+  }
+
+  #remove(name: string): void {
+    const assignment = this.#assignments.get(name);
+    if (assignment === undefined) return;
+    this.#assignments.delete(name);
+    assignment.isGone = true;
+    rmSync(join(this.#folder, 'hosts', name), { force: true });
+    this.#cleanUps.push(this.#use(assignment, () => assignment.disk.destroy()));
+  }
+
+  #use(assignment: Assignment, work: () => void | Promise<void>): Promise<void> {
+    const done = assignment.work.then(work);
+    assignment.work = done.catch(() => {});
+    return done;
+  }
+
+  #hostOf(
+    cluster: LocalCluster,
+    { name, shard, ports }: LocalMember,
+    assignment: Assignment,
+  ): Host {
+    return {
+      name,
+      shard: `${cluster.name}-${shard}`,
+      gid: assignment.gid,
+      ports: Object.values(ports as unknown as Record<string, number>).filter((port) => port > 0),
+      isSurvivor: name === SURVIVOR,
+      halt: () => (assignment.isGone ? Promise.resolve(() => {}) : cluster.halt(name)),
+      signal: (signal) => void (assignment.isGone || this.signal(name, signal)),
+      withDisk: (use) =>
+        this.#use(assignment, () => (assignment.isGone ? undefined : use(assignment.disk))),
+    };
+  }
+
+  async #judgeExit({
+    name,
+    code,
+    signal,
+    logFile,
+  }: ClusterEvent & { type: 'exited' }): Promise<void> {
+    const lines = (await run('tail', '-n', '30', logFile).catch(String)).trim().split('\n');
+    const reason = (
+      lines.findLast((line) => line.includes('"level":60')) ??
+      lines.at(-1) ??
+      ''
+    ).slice(0, 1000);
+    const text = `${name} exited with ${signal ?? `code ${code}`}: ${reason}`;
+    if (code === 1 && EXPECTED_EXIT.test(reason)) this.#timeline.log(text.slice(0, 300));
+    else this.#timeline.violation(text);
+  }
+}
