@@ -55,7 +55,7 @@ describe.runIf(missingForChaos() === '')(`seed ${SEED}`, { timeout: 1_800_000 },
   });
 
   test.runIf(IS_FULL)('Porcupine catches a build that replies before the commit', async () => {
-    const run = await chaos(lineOf('docs/how-to/test-faults.md', '--bug reply-before-commit'), 1);
+    const run = await chaos(lineOf('docs/how-to/test-faults.md', '--bug reply-before-commit'), 0.5);
     expect(run.output).toMatch(NOT_LINEARIZABLE);
     expect(run.code).toBe(1);
     expect(run.report).toContain('<iframe');
@@ -68,7 +68,7 @@ describe.runIf(missingForChaos() === '')(`seed ${SEED}`, { timeout: 1_800_000 },
   });
 
   test.runIf(IS_FULL)('Holdfast passes with the faults of the comparison with Valkey', async () => {
-    const run = await chaos(lineOf('docs/how-to/test-faults.md', '-- --faults kill'), 0.5);
+    const run = await chaos(lineOf('docs/how-to/test-faults.md', '-- --one-shard'), 0.5);
     expect(run.summary).toEqual([expect.stringMatching(/^PASSED/)]);
   });
 

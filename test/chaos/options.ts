@@ -16,6 +16,7 @@ export const USAGE = `Usage: npm run chaos -- [OPTIONS]
   --upgrade         start with the members of release ${RELEASE}, and upgrade them during the faults
   --bug NAME        test a build with a planted bug: ${BUGS.join(' or ')}
   --valkey          test Valkey with Sentinel instead; by default with registers, kills and partitions
+  --one-shard       test one shard of Holdfast in the same way as Valkey
   --out FOLDER      a new or empty folder for the report and the data (.cache/chaos/TIME)`;
 
 export type Bug = (typeof BUGS)[number];
@@ -28,6 +29,8 @@ export interface Options {
   readonly upgrade: boolean;
   readonly bug: Bug | null;
   readonly valkey: boolean;
+  /** All faults hit one shard. Also true for Valkey. */
+  readonly oneShard: boolean;
   readonly out: string;
 }
 
@@ -36,15 +39,16 @@ export function parseOptions(args: readonly string[], now: Date): Options | null
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean', default: false } as const;
   const texts = { minutes: text, seed: text, faults: text, workloads: text, bug: text, out: text };
-  const options = { ...texts, upgrade: flag, valkey: flag, help: flag };
+  const options = { ...texts, upgrade: flag, valkey: flag, 'one-shard': flag, help: flag };
   const { values } = parseArgs({ args: [...args], options });
   if (values.help) return null;
   const { upgrade, valkey } = values;
+  const oneShard = valkey || values['one-shard'];
   if ([upgrade, valkey, values.bug !== undefined].filter(Boolean).length > 1) {
     throw new Error('use only one of --upgrade, --valkey and --bug');
   }
-  const possible = valkey ? SENTINEL_FAULTS : FAULT_KINDS.filter((kind) => kind !== 'upgrade');
-  const faults = choose('faults', values.faults ?? (valkey ? 'kill,partition' : null), possible);
+  const possible = oneShard ? SENTINEL_FAULTS : FAULT_KINDS.filter((kind) => kind !== 'upgrade');
+  const faults = choose('faults', values.faults ?? (oneShard ? 'kill,partition' : null), possible);
   const bugs = values.bug === undefined ? [null] : choose('bug', values.bug, BUGS);
   if (bugs.length > 1) throw new Error('--bug takes one name');
   const time = now.toISOString().slice(0, 19).replaceAll(':', '-');
@@ -52,10 +56,11 @@ export function parseOptions(args: readonly string[], now: Date): Options | null
     minutes: positive('minutes', values.minutes ?? '10', /^\d{1,4}(\.\d+)?$/),
     seed: positive('seed', values.seed ?? `${1 + (now.getTime() % 1_000_000)}`, /^\d{1,9}$/),
     faults: upgrade ? [...faults, 'upgrade'] : faults,
-    workloads: choose('workloads', values.workloads, valkey ? ['registers'] : WORKLOAD_NAMES),
+    workloads: choose('workloads', values.workloads, oneShard ? ['registers'] : WORKLOAD_NAMES),
     upgrade,
     bug: bugs[0],
     valkey,
+    oneShard,
     out: resolve(values.out ?? `.cache/chaos/${time}`),
   };
 }

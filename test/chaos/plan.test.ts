@@ -15,8 +15,8 @@ test('a seed determines the plan, whose faults overlap and have every kind', () 
   expect(first.slice(1).some(({ atMs }, i) => atMs < first[i].atMs + first[i].lastsMs)).toBe(true);
 });
 
-test('Valkey gets the same faults as Holdfast with the same list', () => {
-  const { faults, workloads } = parse('--faults partition,kill --workloads registers') ?? {};
+test('Valkey gets the same faults and workloads as one shard of Holdfast', () => {
+  const { faults, workloads } = parse('--one-shard') ?? {};
   expect(parse('--valkey')).toMatchObject({ faults, workloads });
 });
 

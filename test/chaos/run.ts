@@ -76,10 +76,17 @@ function judge({ objects, operations, illegal, undecided }: Linearizability): vo
   }
 }
 
-function commandOf({ seed, minutes, faults, workloads, upgrade, valkey, bug }: Options): string {
-  const kinds = faults.filter((kind) => kind !== 'upgrade');
-  const mode = upgrade ? ' --upgrade' : valkey ? ' --valkey' : bug === null ? '' : ` --bug ${bug}`;
-  return `npm run chaos -- --seed ${seed} --minutes ${minutes}${mode} --faults ${kinds.join(',')} --workloads ${workloads.join(',')}`;
+function commandOf(given: Options): string {
+  const { seed, minutes, faults, workloads, upgrade, valkey, oneShard, bug } = given;
+  const words = [
+    `npm run chaos -- --seed ${seed} --minutes ${minutes}`,
+    valkey ? '--valkey' : oneShard && '--one-shard',
+    upgrade && '--upgrade',
+    bug !== null && `--bug ${bug}`,
+    `--faults ${faults.filter((kind) => kind !== 'upgrade').join(',')}`,
+    `--workloads ${workloads.join(',')}`,
+  ];
+  return words.filter(Boolean).join(' ');
 }
 
 async function main(): Promise<void> {

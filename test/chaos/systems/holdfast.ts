@@ -72,7 +72,12 @@ export class Holdfast implements System, Administration {
         ? ''
         : `, with the planted bug ${options.bug}`;
     this.title = `Holdfast with a standby${variant}`;
-    this.#desired = { numShards: 2, hasTiering: !options.upgrade, active: 0, offered: 0 };
+    this.#desired = {
+      numShards: options.oneShard ? 1 : 2,
+      hasTiering: !options.upgrade,
+      active: 0,
+      offered: 0,
+    };
     this.#members = new Members(folder, timeline, programs);
     this.#main = this.#create('main');
     this.#standby = this.#create('standby');
@@ -105,7 +110,8 @@ export class Holdfast implements System, Administration {
   }
 
   hosts(): Host[] {
-    return this.#clusters.flatMap((cluster) => this.#members.hostsOf(cluster));
+    const clusters = this.#options.options.oneShard ? [this.#main] : this.#clusters;
+    return clusters.flatMap((cluster) => this.#members.hostsOf(cluster));
   }
 
   processes(): ProcessInfo[] {
