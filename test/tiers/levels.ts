@@ -170,6 +170,8 @@ export function fullRun(seed: number): Level {
           'src/storage/snapshot',
           'src/engine',
           'src/node/session',
+          // Each change of a large collection now loads and spills all of it.
+          '--testTimeout=600000',
         ),
         npmRun('fuzz', '--seed', seed + 2000, '--commands', 200_000),
         npmRun('sim', '--seed', seed + 2000, '--seeds', 100),
