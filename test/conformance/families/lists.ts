@@ -74,5 +74,10 @@ export const lists: Family = {
       ...d.some(['COUNT', 'BAD'], 0.03),
     ],
   },
+  replays: {
+    // Redis changes the encoding for a large element even if it then finds no pivot.
+    LINSERT: (line, ours) =>
+      ours === ':-1\r\n' ? { line: [...line.slice(0, -1), ''], reply: ours } : null,
+  },
   dump: (key) => [['LRANGE', key, '0', '-1']],
 };
