@@ -87,7 +87,7 @@ export class Faults {
         return done(this.#administration.killCompanion(fault.seed));
       case 'upgrade':
       default:
-        return done(this.#administration.upgradeOne(fault.seed));
+        return done(this.#administration.upgradeOne());
     }
   }
 

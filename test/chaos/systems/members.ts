@@ -42,6 +42,10 @@ interface Assignment {
   isGone: boolean;
 }
 
+function isStandby(member: string): boolean {
+  return member.startsWith('standby-');
+}
+
 export class Members {
   readonly launcher: string;
   readonly #folder: string;
@@ -66,11 +70,12 @@ export class Members {
     writeFileSync(this.launcher, LAUNCHER);
   }
 
-  /** The members that still run the released program. */
+  /** The members that still run the released program. A standby must be upgraded before its source, so it is first. */
   get outdated(): string[] {
-    return [...this.#assignments].flatMap(([name, { program }]) =>
+    const names = [...this.#assignments].flatMap(([name, { program }]) =>
       program === NODE_MAIN ? [] : name,
     );
+    return [...names.filter(isStandby), ...names.filter((name) => !isStandby(name))];
   }
 
   onEvent(cluster: LocalCluster, event: ClusterEvent): void {
@@ -105,11 +110,11 @@ export class Members {
     return process.kill(pid, signal);
   }
 
-  /** Restarts a member gracefully with the current program. From then on, new members get that program too. */
+  /** Restarts a member gracefully with the current program. New members of its cluster get that program too. */
   upgrade(name: string): void {
     const assignment = this.#assignments.get(name);
     if (assignment === undefined) return;
-    this.#program = NODE_MAIN;
+    if (!isStandby(name)) this.#program = NODE_MAIN;
     assignment.program = NODE_MAIN;
     void this.#use(assignment, () => {
       this.#publish(name, assignment);

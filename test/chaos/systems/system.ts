@@ -42,7 +42,7 @@ export interface ProcessInfo {
 export interface Administration {
   reshard(): Promise<string>;
   rotate(): Promise<string>;
-  upgradeOne(seed: number): string;
+  upgradeOne(): string;
   killCompanion(seed: number): string;
   /** Returns true at most once for each shard between two recoveries, because two lost volumes can lose data. */
   mayLoseVolume(host: Host): boolean;
