@@ -37,9 +37,6 @@ const NOT_RUN = {
     excerpt('block', 'docs/how-to/autoscale.md', 'externalRules'),
     excerpt('block', 'docs/how-to/autoscale.md', 'type: External'),
   ],
-  'installs Valkey and needs an idle machine for many minutes': [
-    excerpt('block', 'docs/reference/performance.md', 'all groups with their usual cases'),
-  ],
 };
 
 const excused = Object.values(NOT_RUN).flat(2);

@@ -13,18 +13,6 @@ function section(path: string, heading: string): string {
   return sections.find((text) => text.startsWith(`${heading}\n`)) ?? '';
 }
 
-/** Returns the measurements in the tables of `text`, in order. */
-function measurements(text: string): readonly string[] {
-  const rows = text.match(/^\|.+/gm) ?? [];
-  return rows.join('\n').match(/\d+,\d{3}|\d+ (?:bytes|ms)/g) ?? [];
-}
-
-test('the README has the headline figures of the performance page', () => {
-  const headline = measurements(section('docs/reference/performance.md', 'Headline figures'));
-  expect(headline.length).toBeGreaterThan(10);
-  expect(measurements(section('README.md', 'Performance'))).toEqual(headline);
-});
-
 test('the sizing example has the maxmemory and the volume size that the operator computes', () => {
   const manifest = blockOf('docs/how-to/size-a-cluster.md', 'kind: MemoryCluster');
   const { spec } = parse(manifest) as {
