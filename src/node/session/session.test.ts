@@ -241,6 +241,21 @@ test('in MULTI only EXEC is parked', () => {
   expect(client.connection.take()).toBe('*1\r\n:1\r\n');
 });
 
+test('a command in MULTI waits for a member that rebuilds its keyspace and its format level', () => {
+  const host = new TestHost();
+  const { formatLevel } = host;
+  const client = host.connect();
+  host.refusals.set(slotOfText('s'), { kind: 'park' });
+  host.formatLevel = 0;
+  client.send('multi');
+  expect(client.send('xadd', 's', '1-1', 'f', 'v')).toBe('');
+  host.refusals.clear();
+  host.formatLevel = formatLevel;
+  client.session.resume();
+  expect(client.connection.take()).toBe('+QUEUED\r\n');
+  expect(client.send('exec')).toBe('*1\r\n$3\r\n1-1\r\n');
+});
+
 // Users
 
 test('connections of a removed or disabled user are closed, and others get the new permissions', () => {

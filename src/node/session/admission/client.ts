@@ -4,6 +4,7 @@
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { CommandEntry } from '#engine/commands/command-index.ts';
+import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import {
@@ -225,8 +226,10 @@ function isRouted<S extends Client>(
     answerRefusal(session, host, entry, slot, refusal);
     return false;
   }
-  // A command that is only queued need not wait: EXEC waits for the whole transaction.
-  if (session.transaction.open && !entry.runsInMulti) return true;
+  // A command that is only queued need not wait: EXEC waits for the whole transaction. Its checks need the shard's
+  // format level, though, which is too low while the member rebuilds its keyspace.
+  const isQueued = session.transaction.open && !entry.runsInMulti;
+  if (isQueued && host.formatLevel === FORMAT_LEVEL) return true;
   session.park(entry, args);
   return false;
 }
