@@ -135,3 +135,18 @@ test.each(['healthy', 'cut off'])(
     expect(ask(shard, client, 'MGET', '{a}from', '{a}to')).toEqual(values);
   },
 );
+
+test('on a replica, a script reads an undeclared key only after READONLY', () => {
+  const shard = new SimShard({ seed: 84 });
+  const primary = shard.ready();
+  const get = ['EVAL', "return redis.call('GET', 'k')", '0'];
+  const writer = shard.connect(primary);
+  ask(shard, writer, 'SET', 'k', 'v');
+  expect(ask(shard, writer, ...get)).toBe('v');
+  pass(shard, 1000);
+  const [replica] = shard.members.filter((one) => one !== primary && one.kind === 'data');
+  const reader = shard.connect(replica);
+  expect((ask(shard, reader, ...get) as ReplyError).line).toMatch(/non local key/);
+  ask(shard, reader, 'READONLY');
+  expect(ask(shard, reader, ...get)).toBe('v');
+});

@@ -94,7 +94,7 @@ export class ScriptAdmission {
       return ERRORS.blockFromScript(args.text(0));
     }
     let refusal = entry.isWrite ? this.#admitWrite(session, entry) : null;
-    if (host.clusterMode) refusal ??= this.#admitSlot(slotOf(entry, args, host.keyspace));
+    if (host.clusterMode) refusal ??= this.#admitSlot(session, slotOf(entry, args, host.keyspace));
     if (refusal === null) this.#calledWrite ||= entry.isWrite;
     return refusal;
   }
@@ -116,11 +116,13 @@ export class ScriptAdmission {
     return mayExceed ? null : errorOfShortage(shortage);
   }
 
-  #admitSlot(slot: number): string | null {
+  #admitSlot(session: ClientState, slot: number): string | null {
     if (slot === NO_SLOT || slot === this.#slot) return null;
     const mayChangeSlot = this.#slot === NO_SLOT || (this.#flags & ALLOW_CROSS_SLOT) !== 0;
     if (slot === CROSS_SLOT || !mayChangeSlot) return ERRORS.scriptCrossSlot;
-    if (!this.#host.owns(slot)) return ERRORS.scriptForeignSlot;
+    // A script without declared keys also starts on a replica, whose keys only a client that sent READONLY may read.
+    const isServed = this.#host.node.role === 'master' || session.readOnly;
+    if (!isServed || !this.#host.owns(slot)) return ERRORS.scriptForeignSlot;
     if (this.#host.gate.holdsWrites(slot)) return ERRORS.scriptMovingSlot;
     this.#slot = slot;
     return null;
