@@ -43,6 +43,12 @@ const LEGAL: Record<string, Step[]> = {
     ['stream.deliver', [], []],
     ['stream.read', [], [1, 7]],
   ],
+  'a repeated deletion': [
+    ['stream.add', [7], [1]],
+    ['keys.delete', [], null],
+    ['keys.delete', [], []],
+    ['keys.read', [], [0]],
+  ],
 };
 const ILLEGAL: Record<string, Step[]> = {
   'a lost write': [
@@ -76,6 +82,47 @@ const ILLEGAL: Record<string, Step[]> = {
     ['stream.add', [7], [1]],
     ['stream.deliver', [], [7]],
     ['stream.deliver', [], [7]],
+  ],
+  'a swap that misses a write': [
+    ['register.write', [1], []],
+    ['register.swap', [2], []],
+  ],
+  'a value that no client wrote': [['register.read', [], [-1]]],
+  'a lost transfer': [
+    ['bank.transfer', [0, 1, 5], [-5, 5]],
+    ['bank.read', [], [0, 0, 0, 0]],
+  ],
+  'a transfer that runs twice': [
+    ['bank.transfer', [0, 1, 5], null],
+    ['bank.read', [], [-10, 10, 0, 0]],
+  ],
+  'a transfer below the lowest balance': [['bank.transfer', [0, 1, 60, -50], [-60, 60]]],
+  'a transfer that is refused without a reason': [['bank.transfer', [0, 1, 50, -50], []]],
+  'an element that is popped twice': [
+    ['queue.push', [1], [1]],
+    ['queue.pop', [], [1]],
+    ['queue.pop', [], [1]],
+  ],
+  'two elements that one unanswered pop takes': [
+    ['queue.push', [1], [1]],
+    ['queue.push', [2], [2]],
+    ['queue.pop', [], null],
+    ['queue.read', [], []],
+  ],
+  'a skipped entry': [
+    ['stream.add', [7], [1]],
+    ['stream.add', [8], [2]],
+    ['stream.deliver', [], [8]],
+  ],
+  'a lost pending entry': [
+    ['stream.add', [7], [1]],
+    ['stream.deliver', [], [7]],
+    ['stream.read', [], [0, 7]],
+  ],
+  'a lost deletion': [
+    ['register.write', [1], []],
+    ['keys.delete', [], []],
+    ['keys.read', [], [1]],
   ],
 };
 

@@ -2,6 +2,7 @@
  * Runs the clients and records their operations. All clients share a few objects of each workload. Checking a history
  * takes exponential time in its unanswered writes, so an object is soon retired and replaced. A round of faults later,
  * a client reads it once more, which detects a lost write, and deletes it, which keeps the data size constant.
+ * The audit at the end detects a lost deletion.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Prng } from '#base/prng.ts';
@@ -10,7 +11,14 @@ import type { Timeline } from '../report/timeline.ts';
 import { eventually, type Route } from '../systems/system.ts';
 import { Client, type Outcome } from './client.ts';
 import type { History } from './history.ts';
-import { type Operation, type Workload, type WorkloadName, WORKLOADS } from './workloads.ts';
+import {
+  deletionOf,
+  existenceOf,
+  type Operation,
+  type Workload,
+  type WorkloadName,
+  WORKLOADS,
+} from './workloads.ts';
 
 const CLIENTS = 16;
 /** These clients only read, so no unanswered write makes them leave an isolated primary. */
@@ -49,6 +57,7 @@ export class Load {
   readonly #documents: Item[];
   readonly #active: Item[];
   readonly #retired: Item[] = [];
+  readonly #deleted: Item[] = [];
   #loops: Promise<unknown> = Promise.resolve();
   #isRunning = false;
   #lastNumber = 0;
@@ -91,11 +100,14 @@ export class Load {
     await this.#loops;
   }
 
-  /** Reads every object that has not been deleted. */
+  /** Reads every remaining object, and checks that no deleted one has returned. */
   async audit(): Promise<void> {
     const items = [...this.#retired, ...this.#active, ...this.#documents];
     const due = items.filter(({ isCreated, isAudited }) => isCreated && !isAudited);
     await this.#onEach('the last read', due, ({ workload, name }) => workload.read(name));
+    await this.#onEach('the last check', this.#deleted, ({ workload, name }) =>
+      existenceOf(workload.keysOf(name)),
+    );
   }
 
   close(): void {
@@ -166,13 +178,12 @@ export class Load {
     this.#active[at] = this.#newItem(workload);
   }
 
-  /** The history of an object ends with its last read, so the deletion is not recorded. */
   async #remove(client: number, item: Item): Promise<void> {
     const { workload, name } = item;
     item.isAudited ||= (await this.#perform(client, item, workload.read(name))).type === 'reply';
-    const command = ['DEL', ...workload.keysOf(name)];
-    const isGone = item.isAudited && (await this.#send(client, item, [command])).type === 'reply';
-    if (!isGone) this.#retired.push(item);
+    const deletion = deletionOf(workload.keysOf(name));
+    const isGone = item.isAudited && (await this.#perform(client, item, deletion)).type === 'reply';
+    (isGone ? this.#deleted : this.#retired).push(item);
   }
 
   async #perform(client: number, item: Item, operation: Operation): Promise<Outcome> {

@@ -59,6 +59,15 @@ const entryValues = (entries: Value): number[] =>
   items(entries).flatMap((entry) => last(items(entry)[1]));
 const oneKey = (object: string): string[] => [object];
 
+export function deletionOf(keys: readonly string[]): Operation {
+  return operation('keys.delete', [], nothing, ['DEL', ...keys]);
+}
+
+/** The result is 1 if any key exists, and otherwise 0. The model is exact only after a deletion. */
+export function existenceOf(keys: readonly string[]): Operation {
+  return operation('keys.read', [], (reply) => [Math.min(1, Number(reply))], ['EXISTS', ...keys]);
+}
+
 const registers: Workload = {
   nameOf: (number) => `${PREFIX}register:${number}`,
   keysOf: oneKey,

@@ -36,6 +36,7 @@ interface Contents {
   readonly digests: ReadonlyMap<string, string>;
   /** A search that did not return the matching documents, or ''. */
   readonly wrongSearch: string;
+  readonly hasDocuments: boolean;
   readonly hasColdValues: boolean;
 }
 
@@ -61,10 +62,11 @@ export async function compareCopies(copies: Copies): Promise<void> {
   const expected = await read('the cluster', main.ca, () => primariesOf(main));
   const judge = (name: string, found: Contents): void => {
     const fault = difference(expected, found) || found.wrongSearch;
+    const searches = found.hasDocuments ? ', and its searches match them' : '';
     if (fault !== '') timeline.violation(`${name}: ${fault}`);
     else
       timeline.pass(
-        `${name} holds ${found === expected ? '' : 'the same '}${found.digests.size} keys, and its searches match them.`,
+        `${name} holds ${found === expected ? '' : 'the same '}${found.digests.size} keys${searches}.`,
       );
   };
   judge('The cluster', expected);
@@ -113,6 +115,7 @@ function readsOf(key: string): readonly Command[] {
     ? [
         ['XRANGE', key, '-', '+'],
         ['XPENDING', key, GROUP],
+        ['XINFO', 'GROUPS', key],
       ]
     : [['GET', key]];
 }
@@ -132,7 +135,8 @@ async function contentsOf(primaries: readonly Connection[]): Promise<Contents> {
         200,
       ]);
       const readKey = async (key: string): Promise<void> => {
-        const replies = await Promise.all(readsOf(key).map((one) => connection.call<Value>(one)));
+        const reads = [...readsOf(key), ['PEXPIRETIME', key]];
+        const replies = await Promise.all(reads.map((one) => connection.call<Value>(one)));
         digests.set(key, hash('sha256', JSON.stringify(replies)));
         if (/:(?:hash|json):/.test(key))
           values.set(key, WORKLOADS.documents.read(key).resultOf(replies[0])[0]);
@@ -145,7 +149,12 @@ async function contentsOf(primaries: readonly Connection[]): Promise<Contents> {
     );
     hasColdValues ||= coldBytes > 0;
   }
-  return { digests, hasColdValues, wrongSearch: await wrongSearch(primaries[0], values) };
+  return {
+    digests,
+    hasDocuments: values.size > 0,
+    hasColdValues,
+    wrongSearch: await wrongSearch(primaries[0], values),
+  };
 }
 
 /** Each range of values must return exactly the documents that have such a value. */

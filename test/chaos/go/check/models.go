@@ -11,6 +11,12 @@ const accounts = 4
 // and never changes the given state. All states start empty.
 func apply(state []int, name string, args []int) (next, result []int) {
 	switch name {
+	// An object of any workload has no key after its deletion.
+	case "keys.delete":
+		return nil, nil
+	case "keys.read":
+		return state, []int{min(1, len(state))}
+
 	// The state of a register is its value, if any. The state of a queue is its elements.
 	case "register.read", "queue.read":
 		return state, state
