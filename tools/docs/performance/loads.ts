@@ -60,7 +60,7 @@ export function typical(rounds: readonly Measurement[], field: keyof Measurement
 }
 
 /** Formats a rate with three significant digits, because the noise is larger than the fourth. */
-export function formatRate(perSecond: number): string {
+function formatRate(perSecond: number): string {
   return formatNumber(Number(perSecond.toPrecision(3)));
 }
 
@@ -71,6 +71,18 @@ export function isGeneratorBound(rounds: readonly Measurement[]): boolean {
 export function rateCell(rounds: readonly Measurement[] | undefined): string {
   if (rounds === undefined) return '';
   return `${formatRate(typical(rounds, 'perSecond'))}${isGeneratorBound(rounds) ? '†' : ''}`;
+}
+
+/** Explains the mark of {@link rateCell}, if a load has it. */
+export function generatorNote(loads: readonly LoadResults[]): string[] {
+  const all = loads.flatMap(({ holdfast, valkey, replicated = [] }) => [
+    holdfast,
+    valkey,
+    replicated,
+  ]);
+  return all.some(isGeneratorBound)
+    ? ['† The load generator was saturated, so the server may be faster.']
+    : [];
 }
 
 export function latencyCell(rounds: readonly Measurement[] | undefined): string {

@@ -6,7 +6,7 @@ import { type LoadResults, MAX_BUSY_SHARE, type Results } from '#bench/page/resu
 import { page, title } from '../markdown.ts';
 import {
   capitalized,
-  isGeneratorBound,
+  generatorNote,
   latencyCell,
   latencyLoads,
   noiseFactors,
@@ -73,18 +73,6 @@ its own CPUs and disk, but every write also waits for a network round trip. Rely
 
 function describeRounds([{ settings }]: readonly LoadResults[]): string {
   return `the median of ${settings.rounds} rounds of ${settings.seconds} s`;
-}
-
-/** Explains the mark of {@link rateCell}, if a load has it. */
-function generatorNote(loads: readonly LoadResults[]): string[] {
-  const all = loads.flatMap(({ holdfast, valkey, replicated = [] }) => [
-    holdfast,
-    valkey,
-    replicated,
-  ]);
-  return all.some(isGeneratorBound)
-    ? ['† The load generator was saturated, so the server may be faster.']
-    : [];
 }
 
 function throughput(results: Results): string[] {
@@ -185,10 +173,11 @@ holds all data of its shard.`,
         ratio(ours.bytesPerItem, theirs.bytesPerItem),
       ]),
     ),
-    `The measurement starts after a warm-up has filled the fixed buffers. The member, which has no memory limit here, then uses ${mebibytes(warmBytes)}, and Valkey
-uses ${mebibytes(median(items.map((item) => item.valkey.beforeBytes)))}. Holdfast allocates its first 16 MiB for data in advance, so its figures for a million items can be up to 17 bytes too low.`,
+    `The measurement starts after a warm-up has filled the fixed buffers, and the member collects its garbage before each reading. The member,
+which has no memory limit here, starts at ${mebibytes(warmBytes)}, and Valkey at ${mebibytes(median(items.map((item) => item.valkey.beforeBytes)))}.
+Holdfast allocates its first 16 MiB for data in advance, so its figures for a million items can be up to 17 bytes too low.`,
     '### Idle servers',
-    `These servers have no data, no clients and no client TLS, and started half a minute earlier. The memory that is not private is mostly the executable, which all
+    `These servers have no data, no clients and no client TLS, and started half a minute earlier. Valkey has no persistence. The memory that is not private is mostly the executable, which all
 members on a machine share.`,
     table(
       ['Process', 'Resident memory', 'Private memory', 'CPU, ms per second'],
@@ -248,7 +237,7 @@ function backups({ backups: { figures } }: Results): string[] {
   return [
     '## Backup, restart and restore',
     `A shard with one data member, two log members and no clients is backed up to a folder, restarted after SIGKILL, and restored into a new cluster.
-Valkey runs \`BGSAVE\` for the backup, and starts from that file for both the restart and the restore. A collection is a hash, list, set or sorted set with 200
+Valkey has no append-only file. It runs \`BGSAVE\` for the backup, and starts from that file for both the restart and the restore. A collection is a hash, list, set or sorted set with 200
 elements of 40 bytes. Each time is measured once.`,
     table(['Operation', 'Holdfast, s', 'Valkey, s', 'Holdfast ÷ Valkey'], rows),
     `A restore includes the start of the cluster, and the job and all three members verify the data. The backup job used at most ${mebibytes(peakBytes)} of memory.
@@ -263,8 +252,8 @@ function migration({ migration: { figures } }: Results): string[] {
   ] as const;
   return [
     '## Slot migration',
-    `One shard migrates all its slots to another, once, with ${formatNumber(figures.holdfast.megabytes)} MB in values of 1,000 bytes, while nine clients write. Valkey migrates all
-slots at once with \`CLUSTER MIGRATESLOTS\`. The cutover is the latency of a write to a slot while its owner changes. Holdfast's time excludes the snapshot that the
+    `One shard migrates all its slots to another, once, with ${formatNumber(figures.holdfast.megabytes)} MB in values of 1,000 bytes, while nine clients write. A Valkey shard is one process. It migrates all
+slots at once with \`CLUSTER MIGRATESLOTS\`, so it has only one cutover. The cutover is the latency of a write to a slot while its owner changes. Holdfast's time excludes the snapshot that the
 target creates afterwards.`,
     table(
       [

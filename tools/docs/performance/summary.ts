@@ -6,6 +6,7 @@ import { linkTo, table } from '../markdown.ts';
 import {
   capitalized,
   factorOf,
+  isGeneratorBound,
   latencyLoads,
   nameOf,
   noiseFactors,
@@ -38,7 +39,9 @@ function rates(
 ): Comparison[] {
   return loads.flatMap((load) => {
     const theirs = load[peer];
-    return theirs === undefined ? [] : [[nameOf(load), rateRatio(load.holdfast, theirs)]];
+    if (theirs === undefined) return [];
+    const mark = [load.holdfast, theirs].some(isGeneratorBound) ? '†' : '';
+    return [[`${nameOf(load)}${mark}`, rateRatio(load.holdfast, theirs)]];
   });
 }
 
@@ -86,6 +89,10 @@ function migration(results: Results): Comparison[] {
   return [
     ['duration', valkey.seconds / holdfast.seconds],
     ['median cutover', median(valkey.during.cutOversMs) / median(holdfast.during.cutOversMs)],
+    [
+      'longest cutover',
+      Math.max(...valkey.during.cutOversMs) / Math.max(...holdfast.during.cutOversMs),
+    ],
     ['write p99', valkey.during.p99Ms / holdfast.during.p99Ms],
   ];
 }
@@ -105,7 +112,8 @@ export function renderSummary(results: Results): string[] {
     [linkTo('Slot migration'), migration(results)],
   ];
   return [
-    `Each number is the factor between Holdfast and Valkey. Results within ${percentAbove(threshold)} count as similar. Compare a small factor with the [noise](#throughput).`,
+    `Each number is the factor between Holdfast and Valkey. Results within ${percentAbove(threshold)} count as similar. Compare a small factor with the [noise](#throughput).
+† marks a load in which the load generator limited at least one server.`,
     table(
       ['Subject', 'Holdfast is worse', 'Similar', 'Holdfast is better'],
       subjects.map(([subject, comparisons]) => [subject, ...sorted(comparisons, threshold)]),
