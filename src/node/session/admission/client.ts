@@ -4,9 +4,9 @@
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { CommandEntry } from '#engine/commands/command-index.ts';
-import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
+import { COMPACT_LEVEL } from '#storage/keyspace/effects/effects.ts';
 import {
   CROSS_SLOT,
   growsMemory,
@@ -229,7 +229,7 @@ function isRouted<S extends Client>(
   // A command that is only queued need not wait: EXEC waits for the whole transaction. Its checks need the shard's
   // format level, though, which is too low while the member rebuilds its keyspace.
   const isQueued = session.transaction.open && !entry.runsInMulti;
-  if (isQueued && host.formatLevel === FORMAT_LEVEL) return true;
+  if (isQueued && host.formatLevel >= Math.max(entry.formatLevel, COMPACT_LEVEL)) return true;
   session.park(entry, args);
   return false;
 }
