@@ -156,6 +156,7 @@ const WAIT_DESCRIPTIONS: Readonly<Record<string, string>> = {
   MembersHealthy: 'all members to be healthy',
   Capacity: 'room for the new pods',
   OtherClusters: 'other clusters to get the new image first',
+  StandbyUpgraded: 'its standby to get the new image first',
   NamesKnown: 'all clients to learn the new member names',
 };
 

@@ -23,6 +23,10 @@ function indexersOf(kind: WatchedKind): Record<string, (object: KubeObject) => r
       return {
         ...BY_NAMESPACE,
         [INDEX.refers]: (object) => within(object, [stringAt(object, 'spec', 'aclName')]),
+        [INDEX.standbyOf]: (object) =>
+          ['', 'promoted', 'stopped'].includes(stringAt(object, 'status', 'follow', 'phase'))
+            ? []
+            : [stringAt(object, 'spec', 'follow', 'archive', 'clusterName')],
       };
     case 'ACL':
       return {

@@ -69,6 +69,8 @@ export const INDEX = {
   replicator: 'replicator',
   /** Placeholder pods, by `namespace/cluster`. */
   placeholder: 'placeholder',
+  /** Standbys, by the name of their source, which may be in any namespace. */
+  standbyOf: 'standbyOf',
   /** MemoryClusters, Users and foreign policies, by namespace. */
   namespace: 'namespace',
 } as const;

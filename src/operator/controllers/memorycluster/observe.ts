@@ -155,6 +155,9 @@ export async function observe(
         ? []
         : await tools.podFailures.find(members.values(), { cluster: key, pods, live }),
     outages,
+    standbyImages: env.caches.MemoryCluster.by(INDEX.standbyOf, name).map((standby) =>
+      stringAt(standby, 'status', 'effective', 'image'),
+    ),
     ...(await observeCompanions(tools, { cluster, live, object, previous, members, applyErrors })),
   };
 }

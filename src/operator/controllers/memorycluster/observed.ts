@@ -320,6 +320,8 @@ export interface Observed {
   readonly podFailures: readonly PodFailure[];
   /** The members that do not respond and whose node is down. */
   readonly outages: readonly Outage[];
+  /** The images of this operator's standbys whose source has the name of this cluster. */
+  readonly standbyImages: readonly string[];
   /** True if no other cluster of this operator is unhealthy or updating. */
   readonly othersCalm: boolean;
   /** The objects that act() could not write. */

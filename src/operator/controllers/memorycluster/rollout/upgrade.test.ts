@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { lastCommands } from '#control/shards/commands.ts';
+import { emptyCaches } from '#operator/controllers/caches.ts';
+import { INDEX } from '#operator/controllers/context.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
@@ -97,6 +99,40 @@ test('a cluster waits until its own members and all other clusters are healthy',
     status: { effective: { image: 'holdfast:1' }, pendingUpdates: { waitingFor: 'OtherClusters' } },
     upgradeState: 'calm',
   });
+});
+
+test('a source waits until its standby has left the old image', () => {
+  const statusWith = (standby: string) =>
+    plan({ ...upgraded(), standbyImages: [standby] }, IN_WINDOW).status;
+  expect(statusWith('holdfast:1')).toMatchObject({
+    effective: { image: 'holdfast:1' },
+    pendingUpdates: { waitingFor: 'StandbyUpgraded' },
+  });
+  expect(statusWith('holdfast:2').effective?.image).toBe('holdfast:2');
+});
+
+test('a standby with the name of its source does not wait for itself', () => {
+  const base = upgraded();
+  const previous = { ...base.previous, follow: { phase: 'following', epoch: 1 } };
+  const observed = { ...base, previous, standbyImages: ['holdfast:1'] } as Observed;
+  expect(plan(observed, IN_WINDOW).status.effective?.image).toBe('holdfast:2');
+});
+
+test.each([
+  ['following', 1],
+  ['demoted', 1],
+  ['stopped', 0],
+  ['promoted', 0],
+])('a cluster in the phase %s counts as %i standbys', (phase, count) => {
+  const { MemoryCluster: cache } = emptyCaches();
+  cache.set({
+    apiVersion: 'holdfast.dev/v1alpha1',
+    kind: 'MemoryCluster',
+    metadata: { namespace: 'west', name: 'copy' },
+    spec: { follow: { archive: { clusterName: 'shop' } } },
+    status: { follow: { phase } },
+  });
+  expect(cache.by(INDEX.standbyOf, 'shop')).toHaveLength(count);
 });
 
 test('the apply-now annotation upgrades immediately and runs once', () => {

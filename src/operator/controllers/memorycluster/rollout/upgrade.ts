@@ -49,14 +49,19 @@ export function planUpgrade(view: ClusterView, rollout: RolloutPlan, now: string
     return { ...stays, ...(upgrades ? { image } : {}), command: { ...command, result } };
   }
   if (!follows || !spec.autoMinorVersionUpgrade) return stays;
-  const waitingFor = !isOpen(intent.maintenanceWindow, now)
-    ? 'MaintenanceWindow'
-    : rollout.outdated.length > 0 || !areHealthy(view, rollout.stranded)
-      ? 'MembersHealthy'
-      : observed.othersCalm
-        ? ''
-        : 'OtherClusters';
+  const waitingFor = reasonToWait(view, rollout, now);
   return waitingFor === '' ? { ...stays, image } : { ...stays, pending: image, waitingFor };
+}
+
+/** Returns '' if an automatic upgrade may start. */
+function reasonToWait(view: ClusterView, rollout: RolloutPlan, now: string): string {
+  const { observed, intent } = view;
+  if (!isOpen(intent.maintenanceWindow, now)) return 'MaintenanceWindow';
+  if (rollout.outdated.length > 0 || !areHealthy(view, rollout.stranded)) return 'MembersHealthy';
+  // A standby cannot apply the log of a newer source. A standby itself never waits: it often has its source's name.
+  const isSource = (observed.previous?.follow?.phase ?? 'promoted') === 'promoted';
+  if (isSource && observed.standbyImages.includes(intent.image)) return 'StandbyUpgraded';
+  return observed.othersCalm ? '' : 'OtherClusters';
 }
 
 function isMemberHealthy({ observed }: ClusterView, member: string): boolean {

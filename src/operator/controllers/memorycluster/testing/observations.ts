@@ -110,6 +110,7 @@ export function created(input: ClusterInput = {}): Observed {
     tokenKeys: { signer: null, error: '' },
     groups: { parameters: null, subnets: null },
     settings: null,
+    standbyImages: [],
     othersCalm: true,
     podFailures: [],
     outages: [],
