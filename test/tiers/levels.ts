@@ -107,11 +107,11 @@ function withAddressUnit(unit: number): Part {
   };
 }
 
-/** Repeats tests with a tier that spills every value after every command. */
+/** Repeats tests with a tier that spills every value after every command. The longest test keeps its default size. */
 function withSpills(name: string, ...commands: string[][]): Part {
   return {
     ...system(`spills-${name}`),
-    commands: commands.map((command) => ['env', 'TIER_EAGER=1', ...command]),
+    commands: commands.map((command) => ['env', 'TIER_EAGER=1', 'COPY_FULL=0', ...command]),
   };
 }
 
