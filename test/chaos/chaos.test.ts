@@ -52,6 +52,7 @@ describe.runIf(missingForChaos() === '')(`seed ${SEED}`, { timeout: 1_800_000 },
     const run = await chaos(lineOf('docs/how-to/test-faults.md', '-- --upgrade'), 2);
     expect(run.summary).toEqual([expect.stringMatching(/^PASSED/)]);
     expect(run.output).toContain(' s  upgrade: ');
+    expect(run.report).toContain('All members were upgraded');
   });
 
   test.runIf(IS_FULL)('Porcupine catches a build that replies before the commit', async () => {

@@ -1,16 +1,18 @@
 /**
  * The system under test: a cluster with TLS, encryption, users, indexes, data tiering and an archive, and its standby.
  */
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Prng } from '#base/prng.ts';
 import { Connection } from '#clients/redis/connection.ts';
 import { hasCode } from '#clients/redis/errors.ts';
 import { openSocket } from '#clients/redis/socket.ts';
 import { issue, memberUri } from '#control/pki/certificate.ts';
+import type { SeenMember } from '#control/topology/shard.ts';
 import { type ClusterEvent, LocalCluster } from '#local/cluster.ts';
 import { clusterFiles, writeFile } from '#local/files.ts';
 import { LOOPBACK } from '#local/ports.ts';
+import own from '../../../package.json' with { type: 'json' };
 import type { Programs } from '../builds.ts';
 import { inTime } from '../load/client.ts';
 import { INDEXES } from '../load/workloads.ts';
@@ -137,10 +139,7 @@ export class Holdfast implements System, Administration {
   async recover(isLast: boolean): Promise<void> {
     const healedMs = Date.now();
     await this.#untilHealthy();
-    for (const name of isLast ? this.#members.outdated : []) {
-      this.#members.upgrade(name);
-      await this.#untilHealthy();
-    }
+    if (isLast && this.#options.options.upgrade) await this.#finishUpgrade();
     await this.#untilReplicated(healedMs);
     await this.#apply({ active: this.#desired.offered });
     this.#intact = new Set(this.hosts().map(({ shard }) => shard));
@@ -183,7 +182,7 @@ export class Holdfast implements System, Administration {
     await this.#apply({ offered });
     for (const cluster of this.#clusters) {
       const files = clusterFiles(this.#options.folder, cluster.name);
-      writeFile(files.encryptionKey, keyFile(offered, offered), 0o600);
+      replaceFile(files.encryptionKey, keyFile(offered, offered));
       await renewCertificates(cluster, files);
     }
     return `certificates, passwords and encryption keys, to generation ${offered}`;
@@ -206,6 +205,11 @@ export class Holdfast implements System, Administration {
 
   get #clusters(): LocalCluster[] {
     return [this.#standby, this.#main];
+  }
+
+  get #seenMembers(): SeenMember[] {
+    const shards = this.#clusters.flatMap(({ observation }) => observation?.shards ?? []);
+    return shards.flatMap(({ members }) => members);
   }
 
   #create(role: keyof typeof BASE_PORTS): LocalCluster {
@@ -248,6 +252,23 @@ export class Holdfast implements System, Administration {
     });
   }
 
+  async #finishUpgrade(): Promise<void> {
+    const untilCurrent = (names: readonly string[]): Promise<void> =>
+      eventually('the upgraded members to report this version', async () => {
+        await this.#untilHealthy();
+        return this.#seenMembers
+          .filter(({ name, status }) => names.includes(name) && status?.version !== own.version)
+          .map(({ name }) => name)
+          .join(', ');
+      });
+    for (const name of this.#members.outdated) {
+      this.#members.upgrade(name);
+      await untilCurrent([name]);
+    }
+    await untilCurrent(this.#seenMembers.map(({ name }) => name));
+    this.#options.timeline.pass(`All members were upgraded to ${own.version}.`);
+  }
+
   async #untilArchived(timeMs: number): Promise<void> {
     const { archiving } = this.#main;
     const gaps = (): readonly object[] => archiving.status?.gaps ?? [];
@@ -283,6 +304,12 @@ export class Holdfast implements System, Administration {
   }
 }
 
+/** Does not sync, because that would stall the clients, which run in this process. */
+function replaceFile(path: string, content: string): void {
+  writeFileSync(`${path}.new`, content, { mode: 0o600 });
+  renameSync(`${path}.new`, path);
+}
+
 /** Replaces the members' peer and client certificates, which they load without a restart. */
 async function renewCertificates(
   cluster: LocalCluster,
@@ -303,8 +330,8 @@ async function renewCertificates(
       });
       if (!cluster.members().some((member) => member.name === name)) break;
       const folder = files.member(name)[`${side}Tls`];
-      writeFile(join(folder, 'tls.key'), renewed.key, 0o600);
-      writeFile(join(folder, 'tls.crt'), renewed.certificate);
+      replaceFile(join(folder, 'tls.key'), renewed.key);
+      replaceFile(join(folder, 'tls.crt'), renewed.certificate);
     }
   }
 }
