@@ -32,8 +32,8 @@ export function takeLock(file: string): () => void {
   let database: DatabaseSync | null = null;
   try {
     database = new DatabaseSync(file, { timeout: 0 });
-    // No journal file is needed, because nothing is ever written to this database.
-    database.exec('PRAGMA journal_mode = OFF; BEGIN EXCLUSIVE');
+    // A journal file would need disk space. Node runs SQLite in defensive mode, which ignores the journal mode OFF.
+    database.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE');
   } catch (error) {
     database?.close();
     const { errcode } = error as { errcode?: number };
