@@ -17,6 +17,7 @@ export class Disk {
   readonly #outer: string;
   readonly #volume: string;
   readonly #powerOff: string;
+  #fullUntilMs = -Infinity;
 
   /** @param powerOff the program in `go/poweroff` */
   constructor(folder: string, powerOff: string) {
@@ -48,6 +49,7 @@ export class Disk {
 
   /** Takes all free space except `leaveBytes`. */
   async fill(leaveBytes: number): Promise<void> {
+    this.#fullUntilMs = Infinity;
     const { bavail, bsize } = await statfs(this.#volume);
     const bytes = Math.max(bsize, bavail * bsize - leaveBytes);
     // If the member has taken some of the space meanwhile, fallocate takes the rest and fails.
@@ -56,8 +58,16 @@ export class Disk {
     });
   }
 
-  free(): Promise<void> {
-    return rm(this.#ballast);
+  /** Syncs the deletion, which a power loss would otherwise undo. */
+  async free(): Promise<void> {
+    await rm(this.#ballast);
+    await run('sync', this.#volume);
+    this.#fullUntilMs = performance.now();
+  }
+
+  /** @param timeMs a value of `performance.now()` */
+  wasFullSince(timeMs: number): boolean {
+    return this.#fullUntilMs >= timeMs;
   }
 
   /** The device completes no write for this time. */

@@ -4,7 +4,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { takeLock } from '#node/log/lock.ts';
 import { buildGoPrograms } from '../builds.ts';
 import { Disk } from './disk.ts';
 import { run } from './run.ts';
@@ -86,13 +87,25 @@ describe.runIf(missingForChaos() === '')('the faults', { timeout: 120_000 }, () 
     expect(names.map((name) => readFileSync(pathOf(name), 'latin1')[0])).toEqual(['n', 'o', 'o']);
   });
 
-  test('a full disk refuses writes until it is freed', async () => {
+  test('a full disk refuses writes until it is freed, which a power loss does not undo', async () => {
     const write = (): Promise<void> =>
       writeFile(join(disk.data, 'large'), Buffer.alloc(1 << 22), { flush: true });
     await disk.fill(0);
     await expect(write()).rejects.toThrow('ENOSPC');
+    await run('sync', '--file-system', disk.data);
     await disk.free();
+    await disk.losePower();
     await write();
+  });
+
+  test('the lock of a data folder works on a full disk', async () => {
+    const file = join(disk.data, 'lock');
+    takeLock(file)();
+    await disk.fill(0);
+    onTestFinished(() => disk.free());
+    const write = writeFile(join(disk.data, 'rest'), Buffer.alloc(1 << 24), { flush: true });
+    await expect(write).rejects.toThrow('ENOSPC');
+    expect(() => takeLock(file)()).not.toThrow();
   });
 
   test('a stalled disk delays a sync', async () => {

@@ -1,13 +1,12 @@
 /**
  * The system under test: a cluster with TLS, encryption, users, indexes, data tiering and an archive, and its standby.
  */
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Prng } from '#base/prng.ts';
 import { Connection } from '#clients/redis/connection.ts';
 import { hasCode } from '#clients/redis/errors.ts';
 import { openSocket } from '#clients/redis/socket.ts';
-import { issue, memberUri } from '#control/pki/certificate.ts';
 import type { SeenMember } from '#control/topology/shard.ts';
 import { type ClusterEvent, LocalCluster } from '#local/cluster.ts';
 import { clusterFiles, writeFile } from '#local/files.ts';
@@ -29,6 +28,7 @@ import {
   writeManifest,
 } from './manifests.ts';
 import { Members } from './members.ts';
+import { renewCertificates, replaceFile, withOldCertificate } from './rotation.ts';
 import {
   type Administration,
   CONNECT_TIMEOUT_MS,
@@ -140,6 +140,7 @@ export class Holdfast implements System, Administration {
     const healedMs = Date.now();
     await this.#untilHealthy();
     if (isLast && this.#options.options.upgrade) await this.#finishUpgrade();
+    await this.#untilChangesApply();
     await this.#untilReplicated(healedMs);
     await this.#apply({ active: this.#desired.offered });
     this.#intact = new Set(this.hosts().map(({ shard }) => shard));
@@ -252,6 +253,24 @@ export class Holdfast implements System, Administration {
     });
   }
 
+  /** A fault only requests resharding or a rotation. The new passwords are tested by the clients. */
+  #untilChangesApply(): Promise<void> {
+    return eventually('the requested shards and certificates', async () => {
+      await this.#untilHealthy();
+      const count = this.#main.observation?.shards.length;
+      if (count !== this.#desired.numShards) return `the cluster has ${count} shards`;
+      const names = await Promise.all(
+        this.#clusters.map((one) =>
+          withOldCertificate(one, clusterFiles(this.#options.folder, one.name)),
+        ),
+      );
+      return names
+        .flat()
+        .map((name) => `${name} has its old certificate`)
+        .join('; ');
+    });
+  }
+
   async #finishUpgrade(): Promise<void> {
     const untilCurrent = (names: readonly string[]): Promise<void> =>
       eventually('the upgraded members to report this version', async () => {
@@ -300,38 +319,6 @@ export class Holdfast implements System, Administration {
     } catch (error) {
       connection.close();
       throw error;
-    }
-  }
-}
-
-/** Does not sync, because that would stall the clients, which run in this process. */
-function replaceFile(path: string, content: string): void {
-  writeFileSync(`${path}.new`, content, { mode: 0o600 });
-  renameSync(`${path}.new`, path);
-}
-
-/** Replaces the members' peer and client certificates, which they load without a restart. */
-async function renewCertificates(
-  cluster: LocalCluster,
-  files: ReturnType<typeof clusterFiles>,
-): Promise<void> {
-  for (const { name } of cluster.members()) {
-    for (const side of ['peer', 'client'] as const) {
-      const [certificate, key] = ['crt', 'key'].map((end) =>
-        readFileSync(join(files.pki, `${side}-ca.${end}`), 'utf8'),
-      );
-      const renewed = await issue({
-        ca: { certificate, key },
-        commonName: name,
-        dnsNames: ['localhost'],
-        ...(side === 'peer'
-          ? { ipAddresses: [LOOPBACK], uris: [memberUri(cluster.clusterId)] }
-          : { ipAddresses: [LOOPBACK, '::1'], usages: ['server'] }),
-      });
-      if (!cluster.members().some((member) => member.name === name)) break;
-      const folder = files.member(name)[`${side}Tls`];
-      replaceFile(join(folder, 'tls.key'), renewed.key);
-      replaceFile(join(folder, 'tls.crt'), renewed.certificate);
     }
   }
 }

@@ -41,8 +41,10 @@ export function writeManifest(folder: string, role: Role, desired: Desired): str
   const { numShards, hasTiering, active, offered } = desired;
   const encryption = { secretName: 'keys' };
   const backups = { volumeClaim: { name: 'archive' }, encryption };
+  // Each retained segment is an open file. With the default retention, their number would grow for hours, like a leak.
+  const pointInTimeRecovery = { retentionDays: 1, intervalSeconds: 1, logRetention: '96Mi' };
   const own = {
-    main: { numShards, backups, pointInTimeRecovery: { retentionDays: 1, intervalSeconds: 1 } },
+    main: { numShards, backups, pointInTimeRecovery },
     standby: { numReplicasPerShard: 0, follow: { archive: { clusterName: 'main', backups } } },
     restored: { numReplicasPerShard: 0 },
   }[role];

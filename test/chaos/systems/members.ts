@@ -18,7 +18,8 @@ import { FIRST_GID, type Host, type ProcessInfo } from './system.ts';
 const MIB = 1024 * 1024;
 const SURVIVOR = 'main-0002-001';
 /** A member exits if it cannot write to a full disk, and after its shard has replaced it. */
-const EXPECTED_EXIT = /ENOSPC|no space left|restarting as a new member/i;
+const NO_SPACE = /ENOSPC|no space left/i;
+const REPLACED = /restarting as a new member/;
 /** Replaces the resident limit of the manifest, so that most documents are cold. */
 const RESIDENT_BYTES = 32 * MIB;
 const LAUNCHER = `
@@ -39,6 +40,8 @@ interface Assignment {
   /** The latest use of the disk. */
   work: Promise<unknown>;
   program: string;
+  /** The start of its latest process, as a value of `performance.now()`. */
+  startedMs: number;
   isGone: boolean;
 }
 
@@ -83,6 +86,8 @@ export class Members {
       this.#pids.set(event.name, event.pid);
       const isMember = event.name.startsWith(`${cluster.name}-`);
       if (isMember && !this.#assignments.has(event.name)) this.#assign(cluster.name, event.name);
+      const assignment = this.#assignments.get(event.name);
+      if (assignment !== undefined) assignment.startedMs = performance.now();
     } else if (event.type === 'exited') {
       const isExplained =
         this.#doomed.delete(this.#pids.get(event.name) ?? 0) || event.restartInMs === null;
@@ -138,6 +143,7 @@ export class Members {
       disk,
       work: Promise.resolve(),
       program: this.#program,
+      startedMs: 0,
       isGone: false,
     };
     this.#assignments.set(name, assignment);
@@ -194,6 +200,8 @@ export class Members {
     signal,
     logFile,
   }: ClusterEvent & { type: 'exited' }): Promise<void> {
+    const assignment = this.#assignments.get(name);
+    const hadFullDisk = assignment?.disk.wasFullSince(assignment.startedMs) === true;
     const lines = (await run('tail', '-n', '30', logFile).catch(String)).trim().split('\n');
     const reason = (
       lines.findLast((line) => line.includes('"level":60')) ??
@@ -201,7 +209,8 @@ export class Members {
       ''
     ).slice(0, 1000);
     const text = `${name} exited with ${signal ?? `code ${code}`}: ${reason}`;
-    if (code === 1 && EXPECTED_EXIT.test(reason)) this.#timeline.log(text.slice(0, 300));
+    const isExpected = REPLACED.test(reason) || (hadFullDisk && NO_SPACE.test(reason));
+    if (code === 1 && isExpected) this.#timeline.log(text.slice(0, 300));
     else this.#timeline.violation(text);
   }
 }
