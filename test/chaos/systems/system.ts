@@ -8,6 +8,7 @@ import type { Station } from '../machine/firewall.ts';
 export const PATIENCE_MS = 300_000;
 export const CONNECT_TIMEOUT_MS = 2000;
 export const FIRST_GID = 60_001;
+const REPORT_MS = 30_000;
 const POLL_MS = 250;
 
 /** The processes that fail together: a member, or a Valkey server and its Sentinel. */
@@ -66,18 +67,23 @@ export interface System {
 }
 
 /**
- * Repeats `attempt` until it returns '', which means success. Rejects with its last reason after {@link PATIENCE_MS}.
+ * Repeats `attempt` until it returns '', which means success. Prints the reason of a long wait, and rejects with it
+ * after {@link PATIENCE_MS}.
  */
 export async function eventually(
   goal: string,
   attempt: () => string | Promise<string>,
 ): Promise<void> {
   const deadlineMs = performance.now() + PATIENCE_MS;
-  for (;;) {
+  for (let reportMs = performance.now() + REPORT_MS; ; ) {
     const reason = await Promise.try(attempt).catch(String);
     if (reason === '') return;
     if (performance.now() > deadlineMs) {
       throw new Error(`timed out after ${PATIENCE_MS / 1000} s waiting for ${goal}: ${reason}`);
+    }
+    if (performance.now() > reportMs) {
+      reportMs += REPORT_MS;
+      console.log(`Still waiting for ${goal}: ${JSON.stringify(reason.slice(0, 500))}`);
     }
     await sleep(POLL_MS);
   }
