@@ -5,6 +5,7 @@
  */
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import type { ClusterEvent, LocalCluster, LocalMember } from '#local/cluster.ts';
 import { clusterFiles, writeFile } from '#local/files.ts';
 import { NODE_MAIN } from '#local/programs.ts';
@@ -22,9 +23,26 @@ const NO_SPACE = /ENOSPC|no space left/i;
 const REPLACED = /restarting as a new member/;
 /** Replaces the resident limit of the manifest, so that most documents are cold. */
 const RESIDENT_BYTES = 32 * MIB;
+/**
+ * Far below its limit, a member keeps garbage and free pages, which would hide a leak or look like one. The launcher
+ * releases both at this interval, so that the member's lowest resident size is the memory in use.
+ */
+const RELEASE_MS = 180_000;
+const IO_MODULE = fileURLToPath(import.meta.resolve('#node/io/native/io.node'));
 const LAUNCHER = `
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+const io = { exports: { trimHeap() {} } };
+const ioPath = ${JSON.stringify(IO_MODULE)};
+if (existsSync(ioPath)) process.dlopen(io, ioPath);
+setInterval(() => {
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc')({ type: 'major', flavor: 'last-resort' });
+  // V8 frees buffers in the background.
+  setTimeout(io.exports.trimHeap, 500);
+}, ${RELEASE_MS}).unref();
 const path = new URL(process.argv[process.argv.indexOf('--member') + 1], import.meta.url);
 while (!existsSync(path)) await sleep(20);
 const { gid, program } = JSON.parse(readFileSync(path, 'utf8'));
