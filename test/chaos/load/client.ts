@@ -32,6 +32,7 @@ export class Client {
     let address = this.#primaries.get(slot) ?? this.#favorite;
     for (let redirects = 0; ; redirects++) {
       const connection = await this.#connect(address);
+      if ('type' in connection) this.#forget(address);
       const outcome = 'type' in connection ? connection : await exchange(connection.open, commands);
       this.#favorite = outcome.type === 'reply' && 'open' in connection ? connection.address : null;
       if (this.#favorite === null) this.#primaries.delete(slot);
@@ -44,6 +45,13 @@ export class Client {
 
   close(): void {
     for (const connection of this.#connections.values()) connection.close();
+  }
+
+  /** An unreachable server may belong to a removed shard, so each of its slots would otherwise fail once. */
+  #forget(address: string | null): void {
+    for (const [slot, primary] of this.#primaries) {
+      if (primary === address) this.#primaries.delete(slot);
+    }
   }
 
   async #connect(known: string | null): Promise<{ address: string; open: Connection } | Outcome> {
