@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { UNIT_BYTES } from '#storage/data/address.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { MemoryTierFile } from '#storage/keyspace/testing/memory-file.ts';
 import { RandomChanges } from '#storage/keyspace/testing/random-changes.ts';
@@ -68,7 +69,7 @@ test('a spill and a load cause no effect, hazard or notification, and keep the a
   expect(keyspace.modifiedSince(token)).toBe(false);
 });
 
-test('a cold key takes at most 64 bytes and its name', () => {
+test('a cold key takes at most 64 bytes, its name and the padding of a wider address unit', () => {
   const run = new Tiered('eager');
   const empty = run.keyspace.hotBytes;
   for (let n = 0; n < 3000; n++) {
@@ -76,7 +77,9 @@ test('a cold key takes at most 64 bytes and its name', () => {
     run.tier.relieve();
   }
   run.settle();
-  expect((run.keyspace.hotBytes - empty) / 3000).toBeLessThan(64 + 8);
+  // With a name of 8 bytes, a stub has 56 bytes.
+  const paddingBytes = UNIT_BYTES === 8 ? 0 : 8;
+  expect((run.keyspace.hotBytes - empty) / 3000).toBeLessThan(64 + 8 + paddingBytes);
 });
 
 test('only strings and collections of 128 bytes to 1 MiB spill, but no stream or hash with field expiry', () => {
