@@ -29,6 +29,7 @@ const RESIDENT_BYTES = 32 * MIB;
  */
 const RELEASE_MS = 180_000;
 const IO_MODULE = fileURLToPath(import.meta.resolve('#node/io/native/io.node'));
+/** It imports none of our sources, because Node's type stripping would add to the measured memory. */
 const LAUNCHER = `
 import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -37,9 +38,11 @@ import { runInNewContext } from 'node:vm';
 const io = { exports: { trimHeap() {} } };
 const ioPath = ${JSON.stringify(IO_MODULE)};
 if (existsSync(ioPath)) process.dlopen(io, ioPath);
+let collect;
 setInterval(() => {
-  setFlagsFromString('--expose-gc');
-  runInNewContext('gc')({ type: 'major', flavor: 'last-resort' });
+  if (collect === undefined) setFlagsFromString('--expose-gc');
+  collect ??= runInNewContext('gc');
+  collect({ type: 'major', flavor: 'last-resort' });
   // V8 frees buffers in the background.
   setTimeout(io.exports.trimHeap, 500);
 }, ${RELEASE_MS}).unref();
