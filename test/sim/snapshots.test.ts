@@ -148,6 +148,29 @@ test('the only data member catches up from two log members after a restart', () 
   expect(ask(shard, again, 'GET', 'k49')).toBe('299'.padStart(100, '.'));
 });
 
+test('a snapshot that a restart interrupts is repeated once, without further writes', () => {
+  const shard = smallShard(210, ['data', 'log', 'log']);
+  const primary = shard.ready();
+  const restart = (): void => {
+    shard.crash(primary);
+    shard.start(primary);
+    shard.ready();
+    pass(shard, 5000);
+  };
+  shard.connect(primary).command('SET', 'k', '.'.repeat(5000));
+  const isLogged = (): boolean => {
+    const { member } = primary;
+    return member?.snapshots.making === true && member.applier.bytesSinceCheckpoint === 0;
+  };
+  expect(shard.world.runUntilDone(isLogged, 1000)).toBe(true);
+  expect(primary.member?.snapshots.scanning).toBe(true);
+  restart();
+  const made = indexes(primary);
+  expect(made).toHaveLength(1);
+  restart();
+  expect(shard.members.map(indexes)).toEqual([made, made, made]);
+});
+
 test('a primary that steps down discards its snapshot scan, and no snapshot has uncommitted data', () => {
   const shard = smallShard(205, ['data', 'data', 'data']);
   const primary = shard.ready();

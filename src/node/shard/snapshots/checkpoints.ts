@@ -90,6 +90,9 @@ export class Checkpoints {
   readonly #parts: CheckpointParts;
   /** A snapshot that covers this log index has been requested. */
   #requestedIndex = 0;
+  /** The index and the term of the last applied checkpoint entry. */
+  #checkpointIndex = 0;
+  #checkpointTerm = 0;
   /** The checkpoint index and the term of the last digest proposal. */
   #digestIndex = 0;
   #digestTerm = 0;
@@ -154,6 +157,8 @@ export class Checkpoints {
   /** Called when the checkpoint entry at `index` is the last applied entry. */
   applied(index: number, term: number): void {
     const { caughtUpOnce, ahead } = this.#owner;
+    this.#checkpointIndex = index;
+    this.#checkpointTerm = term;
     this.#loadsAtCheckpoint = this.#parts.keyspace?.tier?.loadsForWrites ?? 0;
     // Skip checkpoints that are replayed at startup, and those that the keyspace has already passed because this member
     // executed later commands as primary.
@@ -289,10 +294,20 @@ export class Checkpoints {
   get isDue(): boolean {
     if (this.snapshots.making) return false;
     const isRequested = this.#requestedIndex > this.snapshots.confirmedIndex;
-    if (isRequested) return true;
+    if (isRequested || this.#wasInterrupted) return true;
     const { bytesSinceCheckpoint } = this.#parts.applier;
     if (bytesSinceCheckpoint + this.#loadBytes >= this.#dueBytes && !this.#rests) return true;
     return bytesSinceCheckpoint >= this.#parts.limits.snapshotLogBytes && this.#isShort;
+  }
+
+  /**
+   * A primary of an earlier term logged the last checkpoint, but no digest for it. If the next checkpoint waited for a
+   * whole interval, each such restart would lengthen the log that the next restart replays.
+   */
+  get #wasInterrupted(): boolean {
+    if (this.#checkpointTerm === this.#parts.raft.term) return false;
+    const { confirmedIndex, newest } = this.snapshots;
+    return this.#checkpointIndex > Math.max(confirmedIndex, newest?.index ?? 0);
   }
 
   /**
