@@ -15,8 +15,8 @@ export interface SearchLimits {
 export const MAX_RESULTS = 1_000_000;
 /** The number of bytes that one work unit copies or converts. */
 export const BYTES_PER_UNIT = 32;
-/** The cost of reading a cold document from disk. */
-export const LOAD_UNITS = 100;
+/** The cost of reading a cold document from a fast disk, which blocks the thread for a whole step. */
+export const LOAD_UNITS = 1000;
 const STEP_UNITS = 1000;
 const MAX_BOUNDED_UNITS = 200_000;
 
