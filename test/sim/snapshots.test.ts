@@ -171,6 +171,22 @@ test('a snapshot that a restart interrupts is repeated once, without further wri
   expect(shard.members.map(indexes)).toEqual([made, made, made]);
 });
 
+test('a replica that was down during the last snapshot creates one when it becomes the primary', () => {
+  const shard = smallShard(211);
+  const primary = shard.ready();
+  const [replica] = shard.members.filter((node) => node !== primary && node.kind === 'data');
+  shard.crash(replica);
+  write(shard, shard.connect(primary), 0, 40);
+  pass(shard, 2000);
+  shard.start(replica);
+  pass(shard, 2000);
+  expect([primary, replica].map((node) => indexes(node).length)).toEqual([1, 0]);
+  shard.crash(primary);
+  expect(shard.ready()).toBe(replica);
+  pass(shard, 2000);
+  expect(indexes(replica)).toHaveLength(1);
+});
+
 test('a primary that steps down discards its snapshot scan, and no snapshot has uncommitted data', () => {
   const shard = smallShard(205, ['data', 'data', 'data']);
   const primary = shard.ready();

@@ -294,20 +294,19 @@ export class Checkpoints {
   get isDue(): boolean {
     if (this.snapshots.making) return false;
     const isRequested = this.#requestedIndex > this.snapshots.confirmedIndex;
-    if (isRequested || this.#wasInterrupted) return true;
+    if (isRequested || this.#missedLast) return true;
     const { bytesSinceCheckpoint } = this.#parts.applier;
     if (bytesSinceCheckpoint + this.#loadBytes >= this.#dueBytes && !this.#rests) return true;
     return bytesSinceCheckpoint >= this.#parts.limits.snapshotLogBytes && this.#isShort;
   }
 
   /**
-   * A primary of an earlier term logged the last checkpoint, but no digest for it. If the next checkpoint waited for a
-   * whole interval, each such restart would lengthen the log that the next restart replays.
+   * The last checkpoint is from an earlier term, and this member has no file for it. If the next checkpoint waited for
+   * a whole interval, each restart during a scan would lengthen the log that the next restart replays.
    */
-  get #wasInterrupted(): boolean {
+  get #missedLast(): boolean {
     if (this.#checkpointTerm === this.#parts.raft.term) return false;
-    const { confirmedIndex, newest } = this.snapshots;
-    return this.#checkpointIndex > Math.max(confirmedIndex, newest?.index ?? 0);
+    return this.#checkpointIndex > (this.snapshots.newest?.index ?? 0);
   }
 
   /**
