@@ -5,7 +5,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Prng } from '#base/prng.ts';
 import { longestGapMs } from './rounds.ts';
-import { SHARD, trial, type Trial, type TrialResult, WRITTEN_WITHIN_MS } from './trial.ts';
+import { readyPrimary, trial, type Trial, type TrialResult, WRITTEN_WITHIN_MS } from './trial.ts';
 import { Watch } from './watch.ts';
 
 /** A lease has expired this long after its primary was frozen. */
@@ -101,9 +101,7 @@ async function chooseFrozen(
   kind: Frozen,
   random: Prng,
 ): Promise<string[]> {
-  await cluster.ready();
-  const primary = await cluster.primaryOf(SHARD);
-  if (primary === null) throw new Error('a cluster that is ready has a primary');
+  const primary = await readyPrimary(cluster);
   const others = cluster.members().filter(({ name }) => name !== primary);
   const named = (wanted: 'data' | 'log'): string[] =>
     others.flatMap(({ name, kind: is }) => (is === wanted ? [name] : []));

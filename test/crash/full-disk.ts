@@ -9,7 +9,7 @@ import { Prng } from '#base/prng.ts';
 import type { LocalMember } from '#local/cluster.ts';
 import { type FaultOptions, type FaultReport } from './freeze.ts';
 import { SmallDisk } from './small-disk.ts';
-import { SHARD, trial, type Trial } from './trial.ts';
+import { readyPrimary, trial, type Trial } from './trial.ts';
 
 const MIB = 1024 * 1024;
 /** Large enough to hold the log of all rounds without truncation. */
@@ -62,9 +62,7 @@ async function fillOnce(
   kind: Full,
   lastsMs: number,
 ): Promise<string> {
-  await cluster.ready();
-  const primary = await cluster.primaryOf(SHARD);
-  if (primary === null) throw new Error('a cluster that is ready has a primary');
+  const primary = await readyPrimary(cluster);
   const names = cluster.members().map(({ name }) => name);
   const chosen = names.filter((name) => {
     if (kind === 'primary-hard') return name === primary;

@@ -8,7 +8,7 @@ import type { LocalCluster } from '#local/cluster.ts';
 import { expectWrites, type FaultOptions, type FaultReport, leaseOver } from './freeze.ts';
 import { Network, routeThroughProxies } from './network.ts';
 import { longestGapMs } from './rounds.ts';
-import { SHARD, trial, type Trial, WRITTEN_WITHIN_MS } from './trial.ts';
+import { readyPrimary, SHARD, trial, type Trial, WRITTEN_WITHIN_MS } from './trial.ts';
 import { Watch } from './watch.ts';
 
 type Cut =
@@ -65,9 +65,7 @@ async function cutOnce(
   lastsMs: number,
 ): Promise<string> {
   const { cluster, load, ledger } = trialled;
-  await cluster.ready();
-  const primary = await cluster.primaryOf(SHARD);
-  if (primary === null) throw new Error('a cluster that is ready has a primary');
+  const primary = await readyPrimary(cluster);
   const names = cluster.members().map(({ name }) => name);
   const data = cluster.members().flatMap(({ name, kind: is }) => (is === 'data' ? [name] : []));
   const others = names.filter((name) => name !== primary);

@@ -187,3 +187,9 @@ export function describeResult(result: TrialResult): string[] {
   }
   return lines;
 }
+
+/** Waits until all members are ready, and returns the primary. An election can start between the two observations. */
+export async function readyPrimary(cluster: LocalCluster): Promise<string> {
+  await cluster.ready();
+  return (await cluster.primaryOf(SHARD)) ?? readyPrimary(cluster);
+}
