@@ -4,7 +4,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pino } from 'pino';
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, vi } from 'vitest';
 import type { ClusterAccess } from '#protocol/backup/task.ts';
 import { type Endpoint, urlEndpoint } from '#clients/redis/endpoint.ts';
 import { compareEndpoints } from '#copy/compare.ts';
@@ -30,7 +30,11 @@ import {
 } from './redis-sources.ts';
 
 export async function untilMatch(read: () => unknown, expected: object): Promise<void> {
-  await expect.poll(read, { timeout: 40_000 }).toMatchObject(expected);
+  const check = async (): Promise<void> => {
+    const found = await read();
+    expect(found, `The last value was ${JSON.stringify(found)}`).toMatchObject(expected);
+  };
+  await vi.waitFor(check, { timeout: 40_000 });
 }
 
 async function expectSameKeys(source: Endpoint, target: Endpoint): Promise<void> {
