@@ -1,5 +1,8 @@
 /** Tests the end of a live migration against real servers: slow and paused writers, the fence, and WAIT. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
+import { Fence } from '#replicator/redis/cutover/fence.ts';
+import { Relay } from './copy-faults/relay.ts';
 import { follow, run, startTestSource, untilMatch } from './following.ts';
 import { hasServer } from './oracles.ts';
 import { RedisConnection } from './redis-server.ts';
@@ -7,6 +10,14 @@ import { untilReply } from './redis-sources.ts';
 
 const SERVERS = (['redis-server', 'redis-8.8', 'valkey-9.1'] as const).filter(hasServer);
 const SETTINGS = 'CONFIG GET min-replicas-to-write';
+
+/** Returns a port that forwards to the node, and waits for `onRequests` before each chunk of requests. */
+async function relayTo(node: { port: number }, onRequests: Relay['onRequests']): Promise<number> {
+  const relay = new Relay(() => node.port);
+  relay.onRequests = onRequests;
+  onTestFinished(() => relay.close());
+  return Number(new URL(await relay.listen()).port);
+}
 
 test.each(SERVERS)(
   '%s: a write that a pause holds delays the cutover, and fails behind the fence',
@@ -91,6 +102,34 @@ test('if one primary forbids the fence, the others stay writable', async () => {
   await untilMatch(() => target.fenceIfIdle(), { result: 'ready' });
   expect(await run(source.primaries[0], 'INCR b')).toEqual([':1\r\n']);
   expect(target.status()?.fence).toBeUndefined();
+});
+
+test('a source with a round-trip time of 200 ms passes the cutover check', async () => {
+  const source = await startTestSource({ password: 'secret' });
+  const [primary] = source.primaries;
+  const port = await relayTo(primary, () => sleep(200));
+  const target = await follow({ ...source, config: { ...source.config, port } });
+  await run(primary, 'INCR n');
+  await untilMatch(() => target.fenceIfIdle(), { result: 'ready', isFenced: true });
+  expect(await target.get('n')).toBe('1');
+});
+
+test('the fence is set on all primaries at once, and a later process removes it from each', async () => {
+  const { config, primaries } = await startTestSource({ mode: 'cluster' });
+  const allAsked = Promise.withResolvers<void>();
+  let asked = 0;
+  const untilAllAsked = (text: string): Promise<void> | null => {
+    if (!text.includes('CONFIG')) return null;
+    if (++asked === primaries.length) allAsked.resolve();
+    return allAsked.promise;
+  };
+  const ports = await Promise.all(primaries.map((node) => relayTo(node, untilAllAsked)));
+  const settings = (): Promise<string[]> =>
+    Promise.all(primaries.map(async (node) => (await run(node, SETTINGS))[0].split('\r\n')[4]));
+  await new Fence(config, 'shop').set(ports.map((port) => `127.0.0.1:${port}`));
+  expect(await settings()).toEqual(['1000000', '1000000', '1000000']);
+  await new Fence(config, 'shop').remove();
+  expect(await settings()).toEqual(['0', '0', '0']);
 });
 
 test('each WAIT gets its own acknowledgement', async () => {

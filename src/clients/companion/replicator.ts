@@ -2,7 +2,12 @@
 import { createHash } from 'node:crypto';
 import { type Check, oneOf, orNull, record, records, requestJson, text } from './request.ts';
 import { FENCE_TOKEN_PREFIX } from '#protocol/replicator/config.ts';
-import type { CutoverCheck, CutoverStep, ReplicatorStatus } from '#protocol/replicator/status.ts';
+import {
+  CUTOVER_TIMEOUT_MS,
+  type CutoverCheck,
+  type CutoverStep,
+  type ReplicatorStatus,
+} from '#protocol/replicator/status.ts';
 
 const isCount: Check = (value) => typeof value === 'number' && value >= 0;
 const ORIGIN = { clusterId: text(), epoch: isCount };
@@ -43,13 +48,14 @@ export async function requestCutover(
   step: CutoverStep,
   spoolKey: string,
 ): Promise<CutoverCheck | null> {
+  const workMs = CUTOVER_TIMEOUT_MS;
   if (step === 'check')
-    return (await requestJson(host, port, '/cutover', isCutover)) as CutoverCheck;
+    return (await requestJson(host, port, '/cutover', isCutover, { workMs })) as CutoverCheck;
   const token = createHash('sha256').update(`${FENCE_TOKEN_PREFIX}${spoolKey}`).digest('hex');
   // A replicator that has no fence ignores the token of `/cutover`.
   const path = step === 'fence' ? '/fence' : '/cutover';
   if (step !== 'unfence')
-    return (await requestJson(host, port, path, isCutover, token)) as CutoverCheck;
-  await requestJson(host, port, '/unfence', record({}), token);
+    return (await requestJson(host, port, path, isCutover, { token, workMs })) as CutoverCheck;
+  await requestJson(host, port, '/unfence', record({}), { token });
   return null;
 }

@@ -32,15 +32,21 @@ export function oneOf(values: readonly unknown[]): Check {
   return (value) => values.includes(value);
 }
 
-/** @param token makes the request a POST with this bearer token */
+interface RequestOptions {
+  /** Makes the request a POST with this bearer token. */
+  readonly token?: string;
+  /** The time that the companion may work on the request, which extends the timeout. */
+  readonly workMs?: number;
+}
+
 export async function requestJson(
   host: string,
   port: number,
   path: string,
   check: Check,
-  token?: string,
+  { token, workMs = 0 }: RequestOptions = {},
 ): Promise<unknown> {
-  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const signal = AbortSignal.timeout(TIMEOUT_MS + workMs);
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const post = token && { method: 'POST', headers: { authorization: `Bearer ${token}` } };
     request({ host, port, path, agent: false, signal, ...post }, resolve)

@@ -58,10 +58,13 @@ export interface ReplicatorStatus {
   readonly fence?: string;
 }
 
+/** A cutover check needs dozens of round trips to a source or a store, which may be in another region. */
+export const CUTOVER_TIMEOUT_MS = 10_000;
+
 /**
- * The body of `GET /cutover`, which checks whether a promotion would lose nothing. It responds within two seconds. A
- * longer check continues in the background, and the caller asks again. The check changes no state, except that it
- * decides the switchover for the promotion in the configuration.
+ * The body of `GET /cutover`, which checks whether a promotion would lose nothing. A check that exceeds
+ * {@link CUTOVER_TIMEOUT_MS} continues in the background, and the caller asks again. The check changes no state, except
+ * that it decides the switchover for the promotion in the configuration.
  *
  * `POST /fence` first fences a Redis source, and `POST /unfence` removes that fence. With their token,
  * `/cutover` fences a Redis source that has passed the check and permits the fence, and then repeats the check.

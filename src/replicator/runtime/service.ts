@@ -2,14 +2,19 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { ConfigWatcher } from '#service/companion/config-watcher.ts';
-import type { CutoverCheck, CutoverResult, ReplicatorStatus } from '#protocol/replicator/status.ts';
+import {
+  CUTOVER_TIMEOUT_MS,
+  type CutoverCheck,
+  type CutoverResult,
+  type ReplicatorStatus,
+} from '#protocol/replicator/status.ts';
 import type { FenceMode, SourceFactory } from '#replicator/target/source.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';
 import { loadConfig, type LoadedConfig } from './config.ts';
 import { Replication } from './replication.ts';
 
 const POLL_MS = 100;
-const CUTOVER_MS = 1500;
+const UNFENCE_MS = 1500;
 const UNFINISHED: CutoverResult = {
   result: 'waiting',
   code: 'Checking',
@@ -75,7 +80,7 @@ export class ReplicatorService {
   async unfence(token: string): Promise<object> {
     const { fence } = this.#replication;
     if (fence === undefined || !(await fence.accepts(token))) return UNAUTHORIZED;
-    await Promise.race([fence.remove(), sleep(CUTOVER_MS, null, { ref: false })]);
+    await Promise.race([fence.remove(), sleep(UNFENCE_MS, null, { ref: false })]);
     return {};
   }
 
@@ -92,7 +97,7 @@ export class ReplicatorService {
     const { cluster, epoch, source, promotion } = this.#replication.config;
     const result = await Promise.race([
       check(this.#replication).catch(failedCheck),
-      sleep(CUTOVER_MS, UNFINISHED, { ref: false }),
+      sleep(CUTOVER_TIMEOUT_MS, UNFINISHED, { ref: false }),
     ]);
     const request = source.kind === 'archive' && { request: promotion?.request ?? '' };
     return { clusterId: cluster.clusterId, epoch, ...request, ...result };

@@ -43,7 +43,7 @@ export interface Source {
   demote?(target: Target, signal: AbortSignal): Promise<void>;
   /** Writes all streams from `target.positions()` until the signal is aborted. */
   follow(target: Target, signal: AbortSignal): Promise<void>;
-  /** Called while `follow` runs. A result that takes more than 1.5 seconds is discarded. */
+  /** Called while `follow` runs. A result that takes more than `CUTOVER_TIMEOUT_MS` is discarded. */
   cutover(target: Target, fenceMode?: FenceMode): Promise<CutoverResult>;
   /** Replaces `cutover` for a forced promotion, even after `close`. The target is null until the first attempt. */
   force?(target: Target | null, request: string): Promise<CutoverResult>;

@@ -11,7 +11,8 @@ import type { Fence } from './fence.ts';
 import { pauseStateOf } from './pause.ts';
 import type { ReceiverGroup } from '#replicator/redis/receiver-group.ts';
 
-const TIMEOUT_MS = 1200;
+/** The limit on each wait for a sample of the source or for a commit of the target. */
+const WAIT_MS = 1200;
 const POLL_MS = 5;
 const IDLE_POLL_MS = 100;
 /** Writes fail while the target catches up, so a larger lag delays the fence. */
@@ -58,11 +59,6 @@ export async function checkCutover(cutover: Cutover): Promise<CutoverResult> {
   const notFenced = fence && (await setFence(cutover, fence));
   if (notFenced !== null) return notFenced;
 
-  const deadline = AbortSignal.timeout(TIMEOUT_MS);
-  const until = async (condition: () => boolean): Promise<boolean> => {
-    while (!condition() && !deadline.aborted) await delay(POLL_MS);
-    return condition();
-  };
   const untilSampled = (afterMs: number): Promise<boolean> =>
     until(() => trackers.every(({ sampledAtMs }) => sampledAtMs > afterMs));
   if (!(await untilSampled(Date.now())) || !isConnected()) return NOT_CONNECTED;
@@ -86,6 +82,12 @@ export async function checkCutover(cutover: Cutover): Promise<CutoverResult> {
   if (!(await untilSampled(Date.now())) || !isConnected()) return NOT_CONNECTED;
   if (trackers.every(({ changedAtMs }, i) => changedAtMs === finals[i].changedAtMs)) return result;
   return fence === null ? stillWriting(idleMs) : CATCHING_UP;
+}
+
+async function until(condition: () => boolean): Promise<boolean> {
+  const deadline = AbortSignal.timeout(WAIT_MS);
+  while (!condition() && !deadline.aborted) await delay(POLL_MS);
+  return condition();
 }
 
 /** A conflict needs a write to the source, which a fence would prevent. */

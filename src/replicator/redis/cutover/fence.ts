@@ -28,6 +28,7 @@ export class Fence implements SourceFence {
   #originals: Originals = {};
   #unfencedReplicas: readonly string[] = [];
   #lastOperation: Promise<unknown> = Promise.resolve();
+  #lastStore: Promise<unknown> = Promise.resolve();
   #setting: { readonly primaries: string; readonly result: Promise<void> } | null = null;
 
   constructor(config: RedisSourceConfig, clusterId: string) {
@@ -73,25 +74,21 @@ export class Fence implements SourceFence {
   #set(primaries: readonly string[]): Promise<void> {
     return this.#serialize(async (spool) => {
       const replicas: string[] = [];
-      try {
-        for (const address of primaries) {
-          await withNode(this.#config, address, async (connection) => {
-            await this.#setOn(connection, address, spool);
-            replicas.push(...(await replicasOf(connection)));
-          });
-        }
-      } catch (error) {
-        if (error instanceof ReplyError) await this.#remove(spool);
-        throw error;
-      }
+      const failed = await this.#onEach(primaries, async (connection, address) => {
+        await this.#setOn(connection, address, spool);
+        replicas.push(...(await replicasOf(connection)));
+      });
+      const errors = [...failed.values()];
+      const refusal = errors.find((error) => error instanceof ReplyError);
+      if (refusal !== undefined) await this.#remove(spool);
+      if (errors.length > 0) throw refusal ?? errors[0];
       // An unreachable replica delays only the first check, and the report names it.
-      const unfenced = replicas.filter((address) => this.#unfencedReplicas.includes(address));
-      for (const address of replicas.filter((one) => !unfenced.includes(one))) {
-        await withNode(this.#config, address, (connection) =>
-          this.#setOn(connection, address, spool),
-        ).catch(() => unfenced.push(address));
-      }
-      this.#unfencedReplicas = unfenced;
+      const skipped = replicas.filter((address) => this.#unfencedReplicas.includes(address));
+      const unfenced = await this.#onEach(
+        replicas.filter((address) => !skipped.includes(address)),
+        (connection, address) => this.#setOn(connection, address, spool),
+      );
+      this.#unfencedReplicas = [...skipped, ...unfenced.keys()].sort();
     });
   }
 
@@ -110,13 +107,14 @@ export class Fence implements SourceFence {
     const isNew = !(address in this.#originals);
     if (isNew) {
       const original = Object.fromEntries(changes.map(([name]) => [name, current[name]]));
-      await this.#store(spool, { ...this.#originals, [address]: original });
+      await this.#store(spool, (all) => ({ ...all, [address]: original }));
     }
     if (changes.every(([name, value]) => current[name] === value)) return;
     try {
       await connection.call(['CONFIG', 'SET', ...changes.flat()]);
     } catch (error) {
-      if (isNew && error instanceof ReplyError) await this.#forget(spool, address);
+      if (isNew && error instanceof ReplyError)
+        await this.#keep(spool, (other) => other !== address);
       throw error;
     }
   }
@@ -124,28 +122,46 @@ export class Fence implements SourceFence {
   /** Keeps the record of a node that cannot be restored, so that the status reports it and a later call retries. */
   async #remove(spool: Spool): Promise<void> {
     this.#unfencedReplicas = [];
-    const entries = Object.entries(this.#originals);
-    const results = await Promise.allSettled(
-      entries.map(([address, original]) =>
-        withNode(this.#config, address, async (connection) => {
-          // An administrator or a restart may have changed the setting since.
-          if ((await settingsOf(connection))[MIN_REPLICAS] !== UNREACHABLE_REPLICAS) return;
-          await connection.call(['CONFIG', 'SET', ...Object.entries(original).flat()]);
-        }),
+    const addresses = Object.keys(this.#originals);
+    const failed = await this.#onEach(addresses, async (connection, address) => {
+      // An administrator or a restart may have changed the setting since.
+      if ((await settingsOf(connection))[MIN_REPLICAS] !== UNREACHABLE_REPLICAS) return;
+      await connection.call(['CONFIG', 'SET', ...Object.entries(this.#originals[address]).flat()]);
+    });
+    if (failed.size < addresses.length) await this.#keep(spool, (address) => failed.has(address));
+  }
+
+  /** Uses all nodes at once, so that the time does not grow with their number. Returns the errors by address. */
+  async #onEach(
+    addresses: readonly string[],
+    use: (connection: Connection, address: string) => Promise<void>,
+  ): Promise<Map<string, Error>> {
+    const errors = new Map<string, Error>();
+    const uses = addresses.map((address) =>
+      withNode(this.#config, address, (connection) => use(connection, address)).catch(
+        (error: Error) => errors.set(address, error),
       ),
     );
-    const left = entries.filter((_, at) => results[at].status === 'rejected');
-    if (left.length < entries.length) await this.#store(spool, Object.fromEntries(left));
+    await Promise.all(uses);
+    return errors;
   }
 
-  #forget(spool: Spool, address: string): Promise<void> {
-    const { [address]: _forgotten, ...others } = this.#originals;
-    return this.#store(spool, others);
+  #keep(spool: Spool, isKept: (address: string) => boolean): Promise<void> {
+    return this.#store(spool, (all) =>
+      Object.fromEntries(Object.entries(all).filter(([address]) => isKept(address))),
+    );
   }
 
-  async #store(spool: Spool, originals: Originals): Promise<void> {
-    await spool.writeMetadata('fence', originals);
-    this.#originals = originals;
+  /** Stores one change at a time, so that none overwrites another. */
+  #store(spool: Spool, change: (all: Originals) => Originals): Promise<void> {
+    const write = async (): Promise<void> => {
+      const originals = change(this.#originals);
+      await spool.writeMetadata('fence', originals);
+      this.#originals = originals;
+    };
+    const result = this.#lastStore.then(write);
+    this.#lastStore = result.catch(() => undefined);
+    return result;
   }
 
   #serialize(operation: (spool: Spool) => Promise<void>): Promise<void> {
