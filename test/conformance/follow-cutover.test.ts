@@ -1,15 +1,23 @@
 /** Tests the end of a live migration against real servers: slow and paused writers, the fence, and WAIT. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Fence } from '#replicator/redis/cutover/fence.ts';
 import { Relay } from './copy-faults/relay.ts';
 import { follow, run, startTestSource, untilMatch } from './following.ts';
 import { hasServer } from './oracles.ts';
 import { RedisConnection } from './redis-server.ts';
-import { untilReply } from './redis-sources.ts';
+import { type SourceNode, untilReply } from './redis-sources.ts';
 
 const SERVERS = (['redis-server', 'redis-8.8', 'valkey-9.1'] as const).filter(hasServer);
 const SETTINGS = 'CONFIG GET min-replicas-to-write';
+
+function addressOf({ port }: { port: number }): string {
+  return `127.0.0.1:${port}`;
+}
+
+async function minReplicasOf(node: SourceNode): Promise<string> {
+  return (await run(node, SETTINGS))[0].split('\r\n')[4];
+}
 
 /** Returns a port that forwards to the node, and waits for `onRequests` before each chunk of requests. */
 async function relayTo(node: { port: number }, onRequests: Relay['onRequests']): Promise<number> {
@@ -124,13 +132,66 @@ test('the fence is set on all primaries at once, and a later process removes it 
     return allAsked.promise;
   };
   const ports = await Promise.all(primaries.map((node) => relayTo(node, untilAllAsked)));
-  const settings = (): Promise<string[]> =>
-    Promise.all(primaries.map(async (node) => (await run(node, SETTINGS))[0].split('\r\n')[4]));
-  await new Fence(config, 'shop').set(ports.map((port) => `127.0.0.1:${port}`));
+  const settings = (): Promise<string[]> => Promise.all(primaries.map(minReplicasOf));
+  await new Fence(config, 'shop').set(
+    ports.map((port) => addressOf({ port })),
+    addressOf(config),
+  );
   expect(await settings()).toEqual(['1000000', '1000000', '1000000']);
   await new Fence(config, 'shop').remove();
   expect(await settings()).toEqual(['0', '0', '0']);
 });
+
+test('a node that is fenced under two addresses gets its previous setting back', async () => {
+  const { config, primaries } = await startTestSource({});
+  const address = addressOf(config);
+  const fence = new Fence(config, 'shop');
+  await fence.set([address], address);
+  await fence.set([addressOf({ port: await relayTo(config, () => null) })], address);
+  expect(fence.undo).toBe(`run "CONFIG SET min-replicas-to-write 0" on ${address}`);
+  await fence.remove();
+  expect([await minReplicasOf(primaries[0]), fence.undo]).toEqual(['0', '']);
+});
+
+test('a fence that reaches its node after the removal is reported and removed', async () => {
+  const { config, primaries } = await startTestSource({});
+  const relay = new Relay(() => config.port);
+  onTestFinished(() => relay.close());
+  relay.onRequests = (text) => {
+    if (text.includes('1000000')) relay.dropConnections();
+    return null;
+  };
+  const { host } = new URL(await relay.listen());
+  const first = new Fence(config, 'shop');
+  const setting = first.set([host], host);
+  expect(first.undo).not.toBe('');
+  await expect(setting).rejects.toThrow(host);
+
+  const fence = new Fence(config, 'shop');
+  await fence.remove();
+  expect([fence.isSet, fence.undo]).toEqual([false, expect.stringContaining(host)]);
+  await run(primaries[0], 'CONFIG SET min-replicas-to-write 1000000');
+  await fence.remove();
+  expect(await minReplicasOf(primaries[0])).toBe('0');
+  vi.setSystemTime(Date.now() + 120_000);
+  onTestFinished(() => void vi.useRealTimers());
+  await fence.remove();
+  expect(fence.undo).toBe('');
+});
+
+test.each(['cluster', 'sentinel'] as const)(
+  '%s: the fence names a replica that is down',
+  async (mode) => {
+    const source = await startTestSource({ mode, hasReplicas: true, password: 'secret' });
+    const [down, ...others] = source.replicas;
+    if (source.sentinel) await untilReply(source.sentinel, 'SENTINEL REPLICAS shop', /slave/);
+    const target = await follow(source, { shards: mode === 'cluster' ? 2 : 1 });
+    await down.stop();
+    await untilMatch(() => target.fence(), { result: 'ready' });
+    expect(target.status()?.fence?.split('could not be fenced: ')[1]).toBe(addressOf(down));
+    for (const node of others) expect(await minReplicasOf(node)).toBe('1000000');
+  },
+);
 
 test('each WAIT gets its own acknowledgement', async () => {
   const source = await startTestSource({});

@@ -19,7 +19,7 @@ export interface SourceStream {
 }
 
 /** Stored contacts are used only with the configured address through which they were found. */
-type Contacts = Record<string, readonly string[]>;
+type Contacts = Partial<Record<string, readonly string[]>>;
 
 export class ReceiverGroup {
   readonly streams: readonly SourceStream[];
@@ -52,6 +52,12 @@ export class ReceiverGroup {
     }
     const [message] = this.#errors.values();
     return message === undefined ? null : { code: 'SourceUnreachable', message };
+  }
+
+  /** The Sentinel or node that responded to the last discovery. */
+  get contact(): string {
+    const configured = `${this.#config.host}:${this.#config.port}`;
+    return this.#contacts[configured]?.at(0) ?? configured;
   }
 
   async close(): Promise<void> {

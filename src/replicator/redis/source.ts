@@ -4,7 +4,12 @@ import { openRdb } from '#backup/job/restore-source.ts';
 import { invariant } from '#base/invariant.ts';
 import type { StreamPosition } from '#storage/following/state.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
-import type { CutoverResult, Finding, Problem } from '#protocol/replicator/status.ts';
+import {
+  CUTOVER_TIMEOUT_MS,
+  type CutoverResult,
+  type Finding,
+  type Problem,
+} from '#protocol/replicator/status.ts';
 import { Spool } from '#replicator/spool/spool.ts';
 import type { SpoolLog } from '#replicator/spool/spool-log.ts';
 import type { InitialCopy } from '#replicator/target/seeding.ts';
@@ -122,9 +127,12 @@ export class RedisSource implements Source {
     if (fenceMode === 'always') return await check(this.fence);
     if (fenceMode === 'never' || performance.now() < this.#unfencedUntilMs)
       return await check(null);
-    if (this.fence.undo === '') {
+    if (!this.fence.isSet) {
+      const untilMs = performance.now() + CUTOVER_TIMEOUT_MS;
       const unfenced = await check(null);
       if (unfenced.result !== 'ready') return unfenced;
+      // The caller has stopped waiting, and may have reported that the source is not fenced.
+      if (performance.now() >= untilMs) return NOT_CONNECTED;
     }
     // No idle time excludes a client that writes more rarely.
     const fenced = await check(this.fence);

@@ -107,12 +107,15 @@ async function setFence(
   const receivers = group.streams.map(({ receiver }) => receiver);
   const positions = target.positions();
   const lagMs = Date.now() - Math.min(...receivers.map(({ name }) => positions[name].timeMs));
-  if (fence.undo === '') {
+  if (!fence.isSet) {
     if (lagMs > MAX_LAG_TO_FENCE_MS || target.error !== null) return catchingUp(target);
     if (definitions.problem !== null) return unready(definitions.problem);
   }
   try {
-    await fence.set(receivers.map(({ address }) => address));
+    await fence.set(
+      receivers.map(({ address }) => address),
+      group.contact,
+    );
     return null;
   } catch (error) {
     if (!(error instanceof ReplyError)) throw error;

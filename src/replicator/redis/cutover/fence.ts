@@ -8,27 +8,44 @@ import { type Connection, recordOf } from '#clients/redis/connection.ts';
 import { ReplyError } from '#clients/redis/errors.ts';
 import { Info } from '#clients/redis/info.ts';
 import { FENCE_TOKEN_PREFIX, type RedisSourceConfig } from '#protocol/replicator/config.ts';
+import { UNKNOWN_FENCE } from '#protocol/replicator/status.ts';
+import { Sequence } from '#service/concurrency/concurrency.ts';
 import { Spool } from '#replicator/spool/spool.ts';
 import type { SourceFence } from '#replicator/target/source.ts';
 import { withNode } from '#replicator/redis/endpoint.ts';
+import { failoverCandidates } from './candidates.ts';
 
 const MIN_REPLICAS = 'min-replicas-to-write';
 /** A value of 0 disables the other setting. */
 const MAX_LAG = 'min-replicas-max-lag';
 const UNREACHABLE_REPLICAS = '1000000';
 const SHOWN_NODES = 8;
+/** The maximum segment lifetime of TCP. A command without a reply may still reach its node for this long. */
+const IN_TRANSIT_MS = 120_000;
 
 type Settings = Readonly<Record<string, string>>;
-/** The previous values of the changed settings, by node address. */
-type Originals = Readonly<Record<string, Settings>>;
+
+interface FencedNode {
+  /** Identifies a node that has several addresses, such as a hostname and an IP address. */
+  readonly runId: string;
+  /** The previous values of the changed settings. */
+  readonly original: Settings;
+  /** Until this Unix time, an unanswered CONFIG SET may still take effect. */
+  readonly uncertainUntilMs: number;
+}
+
+/** By address. */
+type FencedNodes = Readonly<Record<string, FencedNode>>;
 
 export class Fence implements SourceFence {
   readonly #config: RedisSourceConfig;
   readonly #clusterId: string;
-  #originals: Originals = {};
+  readonly #operations = new Sequence();
+  readonly #stores = new Sequence();
+  #nodes: FencedNodes = {};
   #unfencedReplicas: readonly string[] = [];
-  #lastOperation: Promise<unknown> = Promise.resolve();
-  #lastStore: Promise<unknown> = Promise.resolve();
+  #pendingSets = 0;
+  #isRemoved = false;
   #setting: { readonly primaries: string; readonly result: Promise<void> } | null = null;
 
   constructor(config: RedisSourceConfig, clusterId: string) {
@@ -38,14 +55,20 @@ export class Fence implements SourceFence {
     this.#serialize(() => Promise.resolve()).catch(() => undefined);
   }
 
+  /** False after a removal, even if some nodes could not be restored. */
+  get isSet(): boolean {
+    return !this.#isRemoved && this.undo !== '';
+  }
+
   get undo(): string {
-    const groups = Map.groupBy(Object.keys(this.#originals), (address) =>
-      Object.entries(this.#originals[address]).flat().join(' '),
+    const groups = Map.groupBy(Object.keys(this.#nodes), (address) =>
+      Object.entries(this.#nodes[address].original).flat().join(' '),
     );
+    if (groups.size === 0) return this.#pendingSets > 0 ? UNKNOWN_FENCE : '';
     const steps = [...groups].map(
       ([words, nodes]) => `run "CONFIG SET ${words}" on ${list(nodes)}`,
     );
-    if (steps.length > 0 && this.#unfencedReplicas.length > 0)
+    if (this.#unfencedReplicas.length > 0)
       steps.push(`these replicas could not be fenced: ${list(this.#unfencedReplicas)}`);
     return steps.join('; ');
   }
@@ -61,74 +84,93 @@ export class Fence implements SourceFence {
    * Fences the primaries, and their replicas in case of a failover. If a primary refuses, it removes the fence and
    * rejects with the ReplyError. A repeated call joins the running one, because a queue of slow calls would delay
    * every result beyond the time limit of its check.
+   *
+   * @param contact the address of a Sentinel or of any node
    */
-  set(primaries: readonly string[]): Promise<void> {
+  set(primaries: readonly string[], contact: string): Promise<void> {
     if (this.#setting?.primaries === primaries.join()) return this.#setting.result;
-    const result = this.#set(primaries).finally(() => {
+    this.#isRemoved = false;
+    this.#pendingSets++;
+    const result = this.#set(primaries, contact).finally(() => {
+      this.#pendingSets--;
       if (this.#setting?.result === result) this.#setting = null;
     });
     this.#setting = { primaries: primaries.join(), result };
     return result;
   }
 
-  #set(primaries: readonly string[]): Promise<void> {
+  #set(primaries: readonly string[], contact: string): Promise<void> {
     return this.#serialize(async (spool) => {
-      const replicas: string[] = [];
+      const candidates = await failoverCandidates(this.#config, contact);
+      // The address of a failed node may belong to another server by now.
+      const replicas = new Set(
+        candidates.flatMap(({ address, isDown }) => (isDown ? [] : address)),
+      );
       const failed = await this.#onEach(primaries, async (connection, address) => {
         await this.#setOn(connection, address, spool);
-        replicas.push(...(await replicasOf(connection)));
+        for (const replica of await replicasOf(connection)) replicas.add(replica);
       });
       const errors = [...failed.values()];
       const refusal = errors.find((error) => error instanceof ReplyError);
       if (refusal !== undefined) await this.#remove(spool);
       if (errors.length > 0) throw refusal ?? errors[0];
       // An unreachable replica delays only the first check, and the report names it.
-      const skipped = replicas.filter((address) => this.#unfencedReplicas.includes(address));
-      const unfenced = await this.#onEach(
-        replicas.filter((address) => !skipped.includes(address)),
-        (connection, address) => this.#setOn(connection, address, spool),
+      const tried = [...replicas].filter((address) => !this.#unfencedReplicas.includes(address));
+      const unfenced = await this.#onEach(tried, (connection, address) =>
+        this.#setOn(connection, address, spool),
       );
-      this.#unfencedReplicas = [...skipped, ...unfenced.keys()].sort();
+      const all = new Set([...replicas, ...candidates.map(({ address }) => address)]);
+      this.#unfencedReplicas = [...all]
+        .filter((address) => !tried.includes(address) || unfenced.has(address))
+        .sort();
     });
   }
 
   remove(): Promise<void> {
     this.#setting = null;
+    this.#isRemoved = true;
     return this.#serialize((spool) => this.#remove(spool));
   }
 
   async #setOn(connection: Connection, address: string, spool: Spool): Promise<void> {
-    const current = await settingsOf(connection);
-    const wanted = {
+    const [current, runId] = await Promise.all([settingsOf(connection), runIdOf(connection)]);
+    const changes = Object.entries({
       [MIN_REPLICAS]: UNREACHABLE_REPLICAS,
       ...(current[MAX_LAG] === '0' && { [MAX_LAG]: '10' }),
+    });
+    const before = address in this.#nodes ? this.#nodes[address] : undefined;
+    const known = before ?? Object.values(this.#nodes).find((node) => node.runId === runId);
+    const node: FencedNode = {
+      runId: runId || address,
+      original:
+        known?.original ?? Object.fromEntries(changes.map(([name]) => [name, current[name]])),
+      uncertainUntilMs: before?.uncertainUntilMs ?? 0,
     };
-    const changes = Object.entries(wanted);
-    const isNew = !(address in this.#originals);
-    if (isNew) {
-      const original = Object.fromEntries(changes.map(([name]) => [name, current[name]]));
-      await this.#store(spool, (all) => ({ ...all, [address]: original }));
+    if (changes.every(([name, value]) => current[name] === value)) {
+      if (known === undefined) await this.#put(spool, address, node);
+      return;
     }
-    if (changes.every(([name, value]) => current[name] === value)) return;
+    await this.#put(spool, address, { ...node, uncertainUntilMs: Date.now() + IN_TRANSIT_MS });
     try {
       await connection.call(['CONFIG', 'SET', ...changes.flat()]);
     } catch (error) {
-      if (isNew && error instanceof ReplyError)
-        await this.#keep(spool, (other) => other !== address);
+      if (error instanceof ReplyError) await this.#put(spool, address, before);
       throw error;
     }
+    await this.#put(spool, address, node);
   }
 
-  /** Keeps the record of a node that cannot be restored, so that the status reports it and a later call retries. */
+  /** Keeps the record of a node that is or may become fenced, so that the status reports it and a later call retries. */
   async #remove(spool: Spool): Promise<void> {
     this.#unfencedReplicas = [];
-    const addresses = Object.keys(this.#originals);
-    const failed = await this.#onEach(addresses, async (connection, address) => {
+    const startedMs = Date.now();
+    await this.#onEach(Object.keys(this.#nodes), async (connection, address) => {
+      const { original, uncertainUntilMs } = this.#nodes[address];
       // An administrator or a restart may have changed the setting since.
-      if ((await settingsOf(connection))[MIN_REPLICAS] !== UNREACHABLE_REPLICAS) return;
-      await connection.call(['CONFIG', 'SET', ...Object.entries(this.#originals[address]).flat()]);
+      if ((await settingsOf(connection))[MIN_REPLICAS] === UNREACHABLE_REPLICAS)
+        await connection.call(['CONFIG', 'SET', ...Object.entries(original).flat()]);
+      if (uncertainUntilMs <= startedMs) await this.#put(spool, address, undefined);
     });
-    if (failed.size < addresses.length) await this.#keep(spool, (address) => failed.has(address));
   }
 
   /** Uses all nodes at once, so that the time does not grow with their number. Returns the errors by address. */
@@ -146,33 +188,27 @@ export class Fence implements SourceFence {
     return errors;
   }
 
-  #keep(spool: Spool, isKept: (address: string) => boolean): Promise<void> {
-    return this.#store(spool, (all) =>
-      Object.fromEntries(Object.entries(all).filter(([address]) => isKept(address))),
-    );
-  }
-
-  /** Stores one change at a time, so that none overwrites another. */
-  #store(spool: Spool, change: (all: Originals) => Originals): Promise<void> {
-    const write = async (): Promise<void> => {
-      const originals = change(this.#originals);
-      await spool.writeMetadata('fence', originals);
-      this.#originals = originals;
-    };
-    const result = this.#lastStore.then(write);
-    this.#lastStore = result.catch(() => undefined);
-    return result;
+  /** Stores or deletes the record of a node. Changes are stored one at a time, so that none overwrites another. */
+  #put(spool: Spool, address: string, node: FencedNode | undefined): Promise<void> {
+    return this.#stores.run(async () => {
+      const { [address]: _replaced, ...others } = this.#nodes;
+      const nodes = node === undefined ? others : { ...this.#nodes, [address]: node };
+      await spool.writeMetadata('fence', nodes);
+      this.#nodes = nodes;
+    });
   }
 
   #serialize(operation: (spool: Spool) => Promise<void>): Promise<void> {
-    const result = this.#lastOperation.then(async () => {
+    return this.#operations.run(async () => {
       const spool = await Spool.open(this.#config.spool, this.#clusterId);
-      this.#originals = (await spool.readMetadata<Originals>('fence')) ?? {};
-      return await operation(spool);
+      this.#nodes = (await spool.readMetadata<FencedNodes>('fence')) ?? {};
+      await operation(spool);
     });
-    this.#lastOperation = result.catch(() => undefined);
-    return result;
   }
+}
+
+async function runIdOf(connection: Connection): Promise<string> {
+  return new Info(await connection.call(['INFO', 'server'])).text('run_id');
 }
 
 async function settingsOf(connection: Connection): Promise<Settings> {

@@ -4,6 +4,7 @@
  * whose position describes what each shard holds.
  */
 import { createHash } from 'node:crypto';
+import { Sequence } from '#service/concurrency/concurrency.ts';
 import { pause } from '#service/retry/wait.ts';
 import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
 import { quote } from '#base/printable.ts';
@@ -45,7 +46,7 @@ export class DefinitionSync {
   readonly #config: RedisSourceConfig;
   readonly #group: ReceiverGroup;
   readonly #target: Target;
-  #lastSync: Promise<unknown> = Promise.resolve();
+  readonly #syncs = new Sequence();
 
   constructor(
     config: RedisSourceConfig,
@@ -70,7 +71,7 @@ export class DefinitionSync {
 
   /** Resolves to null once the target has committed definitions that were read after this call. */
   sync(): Promise<Problem | null> {
-    const result = this.#lastSync.then(async () => {
+    return this.#syncs.run(async () => {
       this.isStale = false;
       this.problem = await this.#copy().catch((error: Error) => {
         if (!(error instanceof StopFollowing)) {
@@ -82,8 +83,6 @@ export class DefinitionSync {
       });
       return this.problem;
     });
-    this.#lastSync = result.catch(() => undefined);
-    return result;
   }
 
   #primaries(): string[] {
