@@ -8,6 +8,7 @@ import { fieldAt } from '#kube/object.ts';
 import { checkPromotion, requestPromotion, waitForUnfence } from '#management/following.ts';
 import { findCluster, type Clusters } from '#management/kube.ts';
 import { type FollowView, mayLackWrites } from '#management/model/following.ts';
+import { UNKNOWN_FENCE } from '#protocol/replicator/status.ts';
 import { localRoleChange } from './local.ts';
 import { requestAndWait } from './wait.ts';
 
@@ -87,12 +88,17 @@ async function declinesFence({ source }: FollowView, options: ParsedFlags): Prom
 /** Describes the source after a failed promotion. */
 async function describeFence(kube: Clusters, name: string): Promise<string> {
   const follow = await waitForUnfence(kube, name).catch(() => null);
-  if (follow?.fence !== undefined) return fenceLine(follow.fence);
+  if (follow?.fence !== undefined) return possibleFenceLine(follow.fence);
   if (follow !== null && follow.request === undefined) return 'The source is not fenced.';
-  return 'The source may still be fenced. If its writes fail with NOREPLICAS, restore min-replicas-to-write on each node with CONFIG SET.';
+  return possibleFenceLine(UNKNOWN_FENCE);
+}
+
+function possibleFenceLine(undo: string): string {
+  return `The source may still be fenced. If its writes fail with NOREPLICAS, ${undo}.`;
 }
 
 function fenceLine(undo: string): string {
+  if (undo === UNKNOWN_FENCE) return possibleFenceLine(undo);
   return `The source was fenced, so that its writes fail with NOREPLICAS. To undo that, ${undo}.`;
 }
 

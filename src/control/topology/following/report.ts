@@ -2,7 +2,12 @@
 import { describeSource } from '#api/follow/spec.ts';
 import { FOLLOW_LIMITS } from '#api/follow/status.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
-import type { Problem, ReplicatorStatus, StreamStatus } from '#protocol/replicator/status.ts';
+import {
+  type Problem,
+  type ReplicatorStatus,
+  type StreamStatus,
+  UNKNOWN_FENCE,
+} from '#protocol/replicator/status.ts';
 import type { FollowingState } from '#storage/following/state.ts';
 import { hasAllStates, replicatorOf, statesOf } from './inputs.ts';
 import type { FollowInputs } from './inputs.ts';
@@ -26,7 +31,8 @@ export function withReport(inputs: FollowInputs, status: FollowStatus): FollowSt
     fence: knownFence,
     ...kept
   } = status;
-  const fence = replicator === null ? knownFence : replicator.fence;
+  const fence =
+    replicator === null ? (knownFence ?? assumedFence(inputs, status)) : replicator.fence;
   return {
     ...kept,
     ...(spec.follow === undefined ? {} : { source: describeSource(spec.follow) }),
@@ -36,6 +42,13 @@ export function withReport(inputs: FollowInputs, status: FollowStatus): FollowSt
     ...positionsOf(inputs, status),
     ...stopReasonOf(inputs, status),
   };
+}
+
+/** A replicator that is silent at the end of a failed promotion may have set a fence that it never reported. */
+function assumedFence({ spec, previous }: FollowInputs, status: FollowStatus): string | undefined {
+  const wasRequested = previous?.follow?.request?.name === 'promote';
+  const hasFailed = wasRequested && status.request === undefined && status.promotion === undefined;
+  return hasFailed && spec.follow?.redis !== undefined ? UNKNOWN_FENCE : undefined;
 }
 
 function problemOf({ code, message }: Problem): Problem {

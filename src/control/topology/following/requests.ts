@@ -26,7 +26,10 @@ export interface RequestStep {
   readonly refusal?: string;
 }
 
-/** Returns the request that must precede the next plan. A fence is removed after its promotion has failed. */
+/**
+ * Returns the request that must precede the next plan. A fence is set only once the stored status has the promotion,
+ * so that the status always shows whether the source may be fenced. It is removed after the promotion has failed.
+ */
 export function cutoverStep(
   status: FollowStatus | undefined,
   commands: readonly FollowCommand[],
@@ -35,10 +38,11 @@ export function cutoverStep(
   if (!['following', 'stopped', 'demoting', 'demoted'].includes(status?.phase ?? '')) return null;
   const argument = commands.find(({ name }) => name === 'promote')?.argument;
   if (argument === undefined) return status?.fence === undefined ? null : 'unfence';
+  if (argument === NO_FENCE || (argument === '' && !isRedisSource)) return 'check';
+  if (status?.request?.name !== 'promote') return null;
+  if (argument === FORCE) return 'check';
   if (argument === FENCE) return 'fence';
-  if (argument === FORCE) return status?.request?.name === 'promote' ? 'check' : null;
-  if (argument === '') return isRedisSource ? 'fence-if-idle' : 'check';
-  return argument === NO_FENCE ? 'check' : null;
+  return argument === '' ? 'fence-if-idle' : null;
 }
 
 export function isForcePending(commands: readonly FollowCommand[]): boolean {
@@ -121,8 +125,9 @@ function awaitCutover(
   const request = promotionRequest(inputs, status, token);
   if (hasExpired(request, now)) return { status, refusal: timedOut(request) };
   const check = cutoverOf(inputs, status);
-  // The replicator's configuration does not have this request yet.
-  if ((check?.request ?? token) !== token) return { status: { ...status, request } };
+  const isNew = check === null && request !== status.request;
+  // The replicator has not received this request yet.
+  if (isNew || (check?.request ?? token) !== token) return { status: { ...status, request } };
   if (check?.result === 'ready') {
     // The status must keep the commands that undo the fence, because the replicator is deleted.
     if (

@@ -164,7 +164,7 @@ export async function observe(
 
 /** Reports a rejected object of a companion as its problem, so that the cluster does not count as stalled. */
 async function observeCompanions(
-  { archiverObserver, followingObserver }: ObserveTools,
+  { archiverObserver, followingObserver, release }: ObserveTools,
   known: FollowedCluster & Pick<Observed, 'applyErrors'>,
 ): Promise<Pick<Observed, 'archiver' | 'following' | 'applyErrors'>> {
   const { cluster, applyErrors } = known;
@@ -172,7 +172,7 @@ async function observeCompanions(
   const archiver = cluster.ok
     ? await archiverObserver.observe(keyOf(known.object), cluster.value, isDeployed)
     : null;
-  const following = await followingObserver.observe(known);
+  const following = await followingObserver.observe(known, release);
   const ofArchiver = archiver && applyErrors.find(({ object }) => object === ARCHIVER_OBJECT);
   const ofReplicator = applyErrors.find(({ object }) => object === REPLICATOR_OBJECT);
   return {

@@ -18,7 +18,7 @@ import {
   summarizeActions,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
 import { cutoverStep } from '#control/topology/following/requests.ts';
-import type { ReplicatorStatus } from '#protocol/replicator/status.ts';
+import { type ReplicatorStatus, UNKNOWN_FENCE } from '#protocol/replicator/status.ts';
 
 const READY = { result: 'ready', token: 'switchover', request: '1' } as const;
 const PROBLEM = { code: 'Code', message: 'the cause' };
@@ -370,6 +370,33 @@ describe('a promotion with a fence', () => {
     cluster.replicator = replicatorStatus({});
     expect(cutoverStep(cluster.reconcile().status.follow, [])).toBeNull();
   });
+
+  test.each(['fence', ''])(
+    'with the argument "%s" is in the status before it fences',
+    (argument) => {
+      const cluster = fencing().request('promote', `${argument}@1`);
+      const pending = [{ name: 'promote', argument, token: '1' }];
+      expect(cutoverStep(cluster.previous?.follow, pending, true)).toBeNull();
+      const { follow } = cluster.reconcile().status;
+      expect(follow?.request).not.toHaveProperty('waitingFor');
+      expect(cutoverStep(follow, pending, true)).toMatch(/^fence/);
+    },
+  );
+
+  test.each(['expired', 'withdrawn'])(
+    'that is %s assumes a fence while the replicator is silent',
+    (end) => {
+      const cluster = fencing();
+      cluster.replicator = null;
+      cluster.settle();
+      if (end === 'expired') cluster.seconds = 60;
+      else cluster.request('promote', '');
+      expect(cluster.reconcile().status.follow?.fence).toBe(UNKNOWN_FENCE);
+      expect(cutoverStep(cluster.settle().status.follow, [])).toBe('unfence');
+      cluster.replicator = replicatorStatus({});
+      expect(cluster.reconcile().status.follow).not.toHaveProperty('fence');
+    },
+  );
 
   test('is the default for an idle Redis source, and then also waits for the undo commands', () => {
     const cluster = fencing().request('promote', '@1');

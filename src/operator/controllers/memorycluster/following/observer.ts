@@ -44,7 +44,8 @@ export class FollowingObserver {
     );
   }
 
-  async observe(observed: FollowedCluster): Promise<ObservedFollowing> {
+  /** @param release is called before a cutover step, which may take seconds, so that other clusters need not wait */
+  async observe(observed: FollowedCluster, release: () => void): Promise<ObservedFollowing> {
     const { cluster, previous } = observed;
     const key = keyOf(observed.object);
     if (!cluster.ok || !mayFollow(observed)) {
@@ -54,6 +55,7 @@ export class FollowingObserver {
     const isExpected = isCompanionDeployed(observed, 'replicator') && !cluster.value.spec.suspend;
     const isRedisSource = cluster.value.spec.follow?.redis !== undefined;
     const step = cutoverStep(previous?.follow, newCommands(observed), isRedisSource);
+    if (step !== null) release();
     // The status is read afterwards, so that it reports the fence.
     const cutover = step && (await this.#runCutoverStep(key, previous?.clusterId, step));
     const [{ status, problem }, states] = await Promise.all([
