@@ -146,7 +146,10 @@ async function withdraw(
   await client.merge('MemoryCluster', namespace, cluster, {
     metadata: { resourceVersion, annotations: { [`holdfast.dev/${name}`]: null } },
   });
-  const cause = follow?.request?.waitingFor ?? 'the operator has not responded';
+  const cause =
+    follow?.request === undefined
+      ? 'the operator has not responded'
+      : (follow.request.waitingFor ?? 'its first check had not finished');
   return new ManagementError('timeout', `the ${name} request was withdrawn: ${cause}`, cluster);
 }
 

@@ -196,6 +196,8 @@ test.each([
 test('a caller that stops waiting withdraws its request, unless the promotion has begun', async () => {
   await expect(interruptPromotion(putFollower())).rejects.toThrow('was withdrawn');
   expect(annotation('promote')).toBe('');
+  const checked = putFollower({ request: { name: 'promote', token: '1', time: EARLY } });
+  await expect(interruptPromotion(checked)).rejects.toThrow('first check had not finished');
   const begun = putFollower({ phase: 'promoting' });
   await expect(interruptPromotion(begun)).rejects.toThrow('the operation continues');
   expect(annotation('promote')).not.toBe('');
