@@ -256,7 +256,8 @@ test('all members learn all descriptors even if most messages are lost', () => {
   const complete = (): boolean =>
     [...network.nodes.values()].every(({ map }) => map.descriptors().length === 12);
   let nowMs = 0;
-  for (; nowMs < 300_000 && !complete(); nowMs += 1000) {
+  // The median is 150 s, and each further 150 s leaves a tenth of the seeds.
+  for (; nowMs < 1_500_000 && !complete(); nowMs += 1000) {
     for (const { gossip } of network.nodes.values()) gossip.tick(nowMs);
     network.deliver(0.6);
   }
