@@ -424,6 +424,7 @@ export const MODULES: Record<string, Module> = {
       '#protocol/replicator',
       '#protocol/resp',
       '#replicator',
+      '#service/concurrency',
       '#service/retry',
       '#storage/following',
       '#storage/keyspace/databases.ts',

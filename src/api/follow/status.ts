@@ -9,6 +9,8 @@ export const FORCE = 'force';
 export const FENCE = 'fence';
 /** The argument that leaves a Redis source writable. By default, it is fenced once it is idle, if it permits that. */
 export const NO_FENCE = 'no-fence';
+/** The value of `fence` if the source may be fenced, but the nodes and their previous settings are unknown. */
+export const UNKNOWN_FENCE = 'restore min-replicas-to-write on each node with CONFIG SET';
 /** A promotion or demotion that cannot begin within this time is refused. */
 export const REQUEST_TIMEOUT_MS = 60_000;
 

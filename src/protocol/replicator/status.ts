@@ -58,9 +58,6 @@ export interface ReplicatorStatus {
   readonly fence?: string;
 }
 
-/** The value of `fence` if the source may be fenced, but the nodes and their previous settings are unknown. */
-export const UNKNOWN_FENCE = 'restore min-replicas-to-write on each node with CONFIG SET';
-
 /** A cutover check needs dozens of round trips to a source or a store, which may be in another region. */
 export const CUTOVER_TIMEOUT_MS = 10_000;
 

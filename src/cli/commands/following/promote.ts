@@ -1,5 +1,5 @@
 /** `holdfast promote`: makes a following cluster writable. */
-import { FENCE, FORCE, NO_FENCE } from '#api/follow/status.ts';
+import { FENCE, FORCE, NO_FENCE, UNKNOWN_FENCE } from '#api/follow/status.ts';
 import { lossLines } from '#cli/format/following.ts';
 import { KUBE_OPTIONS, oneCluster, wantsJson, withKube, writeJson } from '#cli/kube.ts';
 import { ask, confirm, CONFIRM_OPTIONS } from '#cli/operation.ts';
@@ -8,7 +8,6 @@ import { fieldAt } from '#kube/object.ts';
 import { checkPromotion, requestPromotion, waitForUnfence } from '#management/following.ts';
 import { findCluster, type Clusters } from '#management/kube.ts';
 import { type FollowView, mayLackWrites } from '#management/model/following.ts';
-import { UNKNOWN_FENCE } from '#protocol/replicator/status.ts';
 import { localRoleChange } from './local.ts';
 import { requestAndWait } from './wait.ts';
 

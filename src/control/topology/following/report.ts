@@ -1,13 +1,8 @@
 /** Adds the findings, progress and positions to `status.follow`, within the limits of its schema. */
 import { describeSource } from '#api/follow/spec.ts';
-import { FOLLOW_LIMITS } from '#api/follow/status.ts';
+import { FOLLOW_LIMITS, UNKNOWN_FENCE } from '#api/follow/status.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
-import {
-  type Problem,
-  type ReplicatorStatus,
-  type StreamStatus,
-  UNKNOWN_FENCE,
-} from '#protocol/replicator/status.ts';
+import type { Problem, ReplicatorStatus, StreamStatus } from '#protocol/replicator/status.ts';
 import type { FollowingState } from '#storage/following/state.ts';
 import { hasAllStates, replicatorOf, statesOf } from './inputs.ts';
 import type { FollowInputs } from './inputs.ts';

@@ -8,7 +8,6 @@ import { type Connection, recordOf } from '#clients/redis/connection.ts';
 import { ReplyError } from '#clients/redis/errors.ts';
 import { Info } from '#clients/redis/info.ts';
 import { FENCE_TOKEN_PREFIX, type RedisSourceConfig } from '#protocol/replicator/config.ts';
-import { UNKNOWN_FENCE } from '#protocol/replicator/status.ts';
 import { Sequence } from '#service/concurrency/concurrency.ts';
 import { Spool } from '#replicator/spool/spool.ts';
 import type { SourceFence } from '#replicator/target/source.ts';
@@ -64,7 +63,8 @@ export class Fence implements SourceFence {
     const groups = Map.groupBy(Object.keys(this.#nodes), (address) =>
       Object.entries(this.#nodes[address].original).flat().join(' '),
     );
-    if (groups.size === 0) return this.#pendingSets > 0 ? UNKNOWN_FENCE : '';
+    if (groups.size === 0)
+      return this.#pendingSets > 0 ? `restore ${MIN_REPLICAS} on each node` : '';
     const steps = [...groups].map(
       ([words, nodes]) => `run "CONFIG SET ${words}" on ${list(nodes)}`,
     );
@@ -160,7 +160,7 @@ export class Fence implements SourceFence {
     await this.#put(spool, address, node);
   }
 
-  /** Keeps the record of a node that is or may become fenced, so that the status reports it and a later call retries. */
+  /** Keeps the record of a node that is or may become fenced, for the status and for a later attempt. */
   async #remove(spool: Spool): Promise<void> {
     this.#unfencedReplicas = [];
     const startedMs = Date.now();

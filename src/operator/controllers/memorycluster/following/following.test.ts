@@ -18,7 +18,8 @@ import {
   summarizeActions,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
 import { cutoverStep } from '#control/topology/following/requests.ts';
-import { type ReplicatorStatus, UNKNOWN_FENCE } from '#protocol/replicator/status.ts';
+import { UNKNOWN_FENCE } from '#api/follow/status.ts';
+import type { ReplicatorStatus } from '#protocol/replicator/status.ts';
 
 const READY = { result: 'ready', token: 'switchover', request: '1' } as const;
 const PROBLEM = { code: 'Code', message: 'the cause' };
