@@ -17,6 +17,8 @@ const ORACLE_NAMES = ['redis-server', 'valkey-server'] as const;
 
 const isEncoding = (line: Line): boolean => /^object encoding$/i.test(`${line[0]} ${line[1]}`);
 
+const hasNegativeOffset = (line: Line): boolean => /limit,-\d/i.test(line.join(','));
+
 function withoutRedis(error: string): string {
   return error
     .toLowerCase()
@@ -163,7 +165,7 @@ const DIFFERENCES: readonly Difference[] = [
     oracle: 'valkey-server',
     why: '8.0 moves backward in a skiplist for a negative offset; 7.2 returns nothing',
     applies: (line, ours) =>
-      /^z(rev)?range/i.test(line[0]) && /limit,-\d/i.test(line.join(',')) && ours.startsWith('*0'),
+      /^z(rev)?range/i.test(line[0]) && hasNegativeOffset(line) && ours.startsWith('*0'),
   },
   {
     oracle: 'redis-server',
@@ -207,4 +209,9 @@ export function isKnownDifference(
   theirs: string,
 ): boolean {
   return DIFFERENCES.some((one) => one.oracle === oracle && one.applies(line, ours, theirs));
+}
+
+/** Returns true if the command would store a listed difference, after which the data could not be compared. */
+export function storesDifference(oracle: OracleName, line: Line): boolean {
+  return oracle === 'valkey-server' && /^zrangestore$/i.test(line[0]) && hasNegativeOffset(line);
 }

@@ -1,7 +1,7 @@
 /** Runs the same commands on a real server and on Holdfast, and compares each reply. */
 import { expect } from 'vitest';
 import { isUnfinishedScan, normalize, REPLAYS, timesAgree } from './compare.ts';
-import { isKnownDifference } from './differences.ts';
+import { isKnownDifference, storesDifference } from './differences.ts';
 import type { Line } from './draw.ts';
 import type { OracleName } from './oracles.ts';
 import type { RedisConnection } from './redis-server.ts';
@@ -17,9 +17,10 @@ export interface FailureContext {
 export async function compareReplies(
   context: FailureContext,
   redis: RedisConnection,
-  lines: readonly Line[],
+  commands: readonly Line[],
   run: (line: Line) => string,
 ): Promise<void> {
+  const lines = commands.filter((line) => !storesDifference(context.oracle, line));
   const ours: string[] = [];
   const sent: Line[] = [];
   const expected: (string | null)[] = [];
