@@ -1,6 +1,6 @@
 /**
  * Takes a tiered shard with several times more data than memory through a failover, a restart, resharding, a backup and
- * a restore. Each member runs in a memory cgroup. With TIERING_FULL=1 the shard holds 4 GB in 1 GiB, which needs 45 GB
+ * a restore. Each member runs in a memory cgroup. With TIERING_FULL=1 the shard holds 4 GB in 1 GiB, which needs 60 GB
  * of disk.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
