@@ -6,7 +6,7 @@ import { truncatedList } from '#api/truncated-list.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import { slotRangeText } from '#control/topology/slots.ts';
 import type { ClusterFacts, ClusterIntent } from './facts.ts';
-import { hasMajority, isBootstrapped } from './quorum.ts';
+import { hasMajority, isBootstrapped, isOpening } from './quorum.ts';
 
 export function readyCondition(facts: ClusterFacts): ClusterIntent {
   const { spec, restoring } = facts;
@@ -113,7 +113,8 @@ function isResuming({ previous, settled }: ClusterFacts): boolean {
   const before = previous?.conditions.find(({ type }) => type === 'Ready')?.reason;
   if (before !== 'Suspended' && before !== 'Resuming') return false;
   return settled.every(
-    (shard) => hasMajority(shard) || shard.present.some(({ status }) => status === null),
+    (shard) =>
+      hasMajority(shard) || isOpening(shard) || shard.present.some(({ status }) => status === null),
   );
 }
 

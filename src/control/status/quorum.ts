@@ -22,6 +22,13 @@ function dataLoss({ formation }: ShardView): string | null {
   return isLost ? formation.message : null;
 }
 
+/** Returns true if members respond, but none has opened its log and so knows the voters. */
+export function isOpening(shard: ShardView): boolean {
+  const statuses = shard.present.flatMap(({ status }) => status ?? []);
+  if (shard.voters.length > 0 || dataLoss(shard) !== null) return false;
+  return statuses.length > 0 && !statuses.some(({ damage }) => damage);
+}
+
 /** Returns the names of a formed shard's voters that are unreachable, damaged or replaced by an empty disk. */
 function missingVoters({ present, voters }: ShardView): readonly string[] {
   return present
@@ -73,7 +80,9 @@ export function quorum(facts: ClusterFacts, now: string): ClusterIntent {
   if (emptied.length > 0) {
     return { type, status: 'False', reason: 'DataLost', message: truncatedList(emptied, '; ') };
   }
-  if (!settled.every(isBootstrapped)) {
+  const before = facts.previous?.conditions.find((one) => one.type === type);
+  const isStarting = before?.reason === 'Creating' && settled.some(isOpening);
+  if (isStarting || !settled.every(isBootstrapped)) {
     return { type, status: 'Unknown', reason: 'Creating', message: 'the cluster is being formed' };
   }
   const hidden = settled.filter((shard) => isHidden(facts, shard));

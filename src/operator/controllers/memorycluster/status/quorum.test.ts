@@ -6,6 +6,7 @@ import {
   changed,
   NOW,
   reasonOf,
+  running,
   serving,
   withMember,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
@@ -20,11 +21,35 @@ function after(seconds: number): string {
   return new Date(Date.parse(NOW) + seconds * 1000).toISOString();
 }
 
+function withAll(status: Parameters<typeof changed>[2]): Observed {
+  const base = serving();
+  const names = [...base.members.keys()];
+  return { ...base, members: new Map(names.map((name) => [name, changed(base, name, status)])) };
+}
+
+test.each([
+  { state: 'have not received the bootstrap record', formed: false },
+  { state: 'are opening their logs', formed: true },
+])('a new shard has not lost its majority while its members $state', ({ formed }) => {
+  const previous = plan(running(), NOW).status;
+  const result = plan({ ...withAll({ ...ALONE, voters: [], formed }), previous }, NOW);
+  expect(quorumOf(result)).toMatchObject({ status: 'Unknown', reason: 'Creating' });
+  expect(reasonOf(result.status, 'Stalled')).toBe('');
+});
+
+test('a cluster is still resuming while its members open their logs, but not with empty disks', () => {
+  const previous = plan(serving({ spec: { suspend: true } }), NOW).status;
+  const readyReason = (status: object) =>
+    reasonOf(
+      plan({ ...withAll({ ...ALONE, voters: [], ...status }), previous }, NOW).status,
+      'Ready',
+    );
+  expect(readyReason({})).toBe('Resuming');
+  expect(readyReason({ formed: false, memberId: 'new' })).not.toBe('Resuming');
+});
+
 test('voters that respond but elect no leader are reported as disconnected after 15 seconds', () => {
-  let observed: Observed = serving();
-  for (const name of observed.members.keys()) {
-    observed = withMember(observed, changed(observed, name, ALONE));
-  }
+  const observed = withAll(ALONE);
   const first = plan(observed, after(100));
   expect(quorumOf(first)).toMatchObject({ status: 'Unknown', reason: 'Electing' });
   const soon = plan({ ...observed, previous: first.status }, after(114));
