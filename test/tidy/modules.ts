@@ -446,7 +446,10 @@ export const MODULES: Record<string, Module> = {
       'valibot',
     ],
   },
-  'src/replicator/spool': { pure: false, may: ['#base', '#protocol/replicator', 'node:'] },
+  'src/replicator/spool': {
+    pure: false,
+    may: ['#base', '#protocol/replicator', '#service/concurrency', 'node:'],
+  },
   'src/replicator/standby': {
     pure: false,
     may: [

@@ -29,12 +29,15 @@ export class ReceiverGroup {
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
   readonly #config: RedisSourceConfig;
+  /** The address in the configuration. */
+  readonly #configured: string;
   readonly #errors = new Map<string, string>();
   #primaries = new Map<string, string>();
   #contacts: Contacts = {};
 
   constructor(config: RedisSourceConfig, spool: Spool, streams: readonly SourceStream[]) {
     this.#config = config;
+    this.#configured = `${config.host}:${config.port}`;
     this.spool = spool;
     this.streams = streams;
     this.#running = this.#run(this.#closing.signal).catch((error: Error) => {
@@ -56,8 +59,7 @@ export class ReceiverGroup {
 
   /** The Sentinel or node that responded to the last discovery. */
   get contact(): string {
-    const configured = `${this.#config.host}:${this.#config.port}`;
-    return this.#contacts[configured]?.at(0) ?? configured;
+    return this.#contacts[this.#configured]?.at(0) ?? this.#configured;
   }
 
   async close(): Promise<void> {
@@ -77,9 +79,7 @@ export class ReceiverGroup {
 
   /** Discovers the primaries, and returns whether each receiver is connected to its own. */
   async refresh(): Promise<boolean> {
-    const config = this.#config;
-    const configured = `${config.host}:${config.port}`;
-    const { shards, contacts } = await discover(config, this.#contacts[configured]);
+    const { shards, contacts } = await discover(this.#config, this.#contacts[this.#configured]);
     if (
       !this.streams.every(({ slots }) =>
         shards.some((shard) => isDeepStrictEqual(shard.slots, slots)),
@@ -87,7 +87,7 @@ export class ReceiverGroup {
     ) {
       throw sourceResharded('its slot assignment has changed');
     }
-    this.#contacts = { [configured]: contacts };
+    this.#contacts = { [this.#configured]: contacts };
     this.#primaries = new Map(shards.map(({ name, address }) => [name, address]));
     return this.streams.every(
       ({ receiver }) => receiver.address === this.#primaries.get(receiver.name),

@@ -4,6 +4,7 @@
  */
 import { appendFile, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Sequence } from '#service/concurrency/concurrency.ts';
 import { readRange, replaceFile, syncPath } from './files.ts';
 import {
   decryptFrame,
@@ -41,7 +42,7 @@ export class SpoolLog {
   readonly #segments: Segment[] = [];
   /** The segment that accepts frames; null if the last file may end with a partial frame. */
   #active: (Segment & { readonly key: Buffer }) | null = null;
-  #lastOperation: Promise<unknown> = Promise.resolve();
+  readonly #operations = new Sequence();
 
   private constructor(spool: Spool, name: string) {
     this.#spool = spool;
@@ -61,7 +62,7 @@ export class SpoolLog {
 
   /** Returns false, and stores nothing, if the spool is full. */
   append(bytes: Buffer): Promise<boolean> {
-    return this.#serialize(async () => {
+    return this.#operations.run(async () => {
       const fileBytes =
         bytes.length + Math.ceil(bytes.length / MAX_FRAME_CONTENT_BYTES) * FRAME_OVERHEAD_BYTES;
       let segment = this.#active;
@@ -90,12 +91,12 @@ export class SpoolLog {
   }
 
   sync(): Promise<void> {
-    return this.#serialize(() => this.#sync());
+    return this.#operations.run(() => this.#sync());
   }
 
   /** Returns at least one byte from `offset` on, and none from `limit` on. The log must contain that range. */
   read(offset: number, limit: number): Promise<Buffer> {
-    return this.#serialize(async () => {
+    return this.#operations.run(async () => {
       const index = this.#segments.findLastIndex(({ start }) => start <= offset);
       const end = Math.min(limit, this.#segments[index + 1]?.start ?? this.end);
       const bytes = index < 0 ? null : await readSegment(this.#segments[index], offset, end);
@@ -107,14 +108,14 @@ export class SpoolLog {
 
   /** Discards the bytes from `offset` on. */
   truncate(offset: number): Promise<void> {
-    return this.#serialize(async () => {
+    return this.#operations.run(async () => {
       await this.#startSegment(offset);
     });
   }
 
   /** Discards all bytes. The next byte gets `offset`. */
   reset(offset: number): Promise<void> {
-    return this.#serialize(async () => {
+    return this.#operations.run(async () => {
       this.#active = null;
       while (this.#segments.length > 0) await this.#remove(this.#segments[0]);
       await this.#startSegment(offset);
@@ -123,16 +124,10 @@ export class SpoolLog {
 
   /** Deletes the segments that end at or before `offset`. */
   release(offset: number): Promise<void> {
-    return this.#serialize(async () => {
+    return this.#operations.run(async () => {
       while (this.#segments.length > 1 && this.#segments[1].start <= offset)
         await this.#remove(this.#segments[0]);
     });
-  }
-
-  #serialize<T>(operation: () => Promise<T>): Promise<T> {
-    const result = this.#lastOperation.then(operation);
-    this.#lastOperation = result.catch(() => {});
-    return result;
   }
 
   async #recover(): Promise<void> {
