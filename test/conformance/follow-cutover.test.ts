@@ -1,6 +1,7 @@
 /** Tests the end of a live migration against real servers: slow and paused writers, the fence, and WAIT. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { CUTOVER_TIMEOUT_MS } from '#protocol/replicator/status.ts';
 import { Fence } from '#replicator/redis/cutover/fence.ts';
 import { Relay } from './copy-faults/relay.ts';
 import { follow, run, startTestSource, untilMatch } from './following.ts';
@@ -72,6 +73,25 @@ test('by default, a busy source stays writable, and a rare writer fails once the
   await untilMatch(() => target.fenceIfIdle(), { result: 'ready', isFenced: true });
   expect((await run(primary, 'SET report 2'))[0]).toMatch(/^-NOREPLICAS/);
   expect([await target.get('report'), await target.get('n')]).toEqual(['1', '2']);
+});
+
+test('a check that ends after its time limit sets no fence', async () => {
+  const source = await startTestSource({});
+  const now = performance.now.bind(performance);
+  let [isSlow, addedMs] = [false, 0];
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => now() + addedMs);
+  onTestFinished(() => clock.mockRestore());
+  // Only the cutover check tests for a pause.
+  const port = await relayTo(source.config, (text) => {
+    if (isSlow && text.includes('PFCOUNT')) addedMs = CUTOVER_TIMEOUT_MS;
+    return null;
+  });
+  const target = await follow({ ...source, config: { ...source.config, port } });
+  await target.untilReady();
+  isSlow = true;
+  await vi.waitUntil(() => target.fenceIfIdle().then(() => addedMs > 0), { timeout: 40_000 });
+  expect(await minReplicasOf(source.primaries[0])).toBe('0');
+  await untilMatch(() => target.fenceIfIdle(), { result: 'ready', isFenced: true });
 });
 
 test('the fence covers replicas, needs the token, and is removed by a restarted replicator', async () => {
@@ -180,18 +200,34 @@ test('a fence that reaches its node after the removal is reported and removed', 
 });
 
 test.each(['cluster', 'sentinel'] as const)(
-  '%s: the fence names a replica that is down',
+  '%s: if a replica is down, a required fence is refused, and the default one names the replica',
   async (mode) => {
     const source = await startTestSource({ mode, hasReplicas: true, password: 'secret' });
     const [down, ...others] = source.replicas;
     if (source.sentinel) await untilReply(source.sentinel, 'SENTINEL REPLICAS shop', /slave/);
     const target = await follow(source, { shards: mode === 'cluster' ? 2 : 1 });
     await down.stop();
-    await untilMatch(() => target.fence(), { result: 'ready' });
+    await untilMatch(() => target.fence(), {
+      result: 'refused',
+      code: 'FenceIncomplete',
+      message: expect.stringContaining(addressOf(down)),
+    });
+    await target.unfence();
+    await expect.poll(() => minReplicasOf(source.primaries[0])).toBe('0');
+    await untilMatch(() => target.fenceIfIdle(), { result: 'ready', isFenced: true });
     expect(target.status()?.fence?.split('could not be fenced: ')[1]).toBe(addressOf(down));
     for (const node of others) expect(await minReplicasOf(node)).toBe('1000000');
   },
 );
+
+test('the fence is incomplete if Sentinel does not list the replicas', async () => {
+  const { config, primaries, sentinel } = await startTestSource({ mode: 'sentinel' });
+  await sentinel?.client.call('ACL', 'SETUSER', 'default', '-sentinel|replicas');
+  const fence = new Fence(config, 'shop');
+  await fence.set(primaries.map(addressOf), addressOf(config));
+  expect(fence.gaps).toContain('+sentinel|replicas');
+  expect(await minReplicasOf(primaries[0])).toBe('1000000');
+});
 
 test('each WAIT gets its own acknowledgement', async () => {
   const source = await startTestSource({});

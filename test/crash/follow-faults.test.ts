@@ -11,6 +11,7 @@ import { RedisConnection } from '../conformance/redis-server.ts';
 import { type SourceOptions, startSource, type TestSource } from '../conformance/redis-sources.ts';
 import { contentsOf, differingKeys, fill } from './follow-redis/contents.ts';
 import {
+  forgetSourcePrimary,
   killReplicator,
   killSourcePrimary,
   primariesOf,
@@ -155,6 +156,7 @@ test(
     await migration.failOverSource();
     await migration.injectFaults(FAULTS);
     await migration.caughtUp();
+    await forgetSourcePrimary(migration.source);
     const promoting = migration.promote('--fence');
     await vi.waitUntil(() => migration.target.following.status?.fence, PATIENTLY);
     await migration.injectFault();

@@ -9,6 +9,7 @@ import type { LocalCluster } from '#local/cluster.ts';
 import { hasServer } from '../conformance/oracles.ts';
 import { startSource } from '../conformance/redis-sources.ts';
 import {
+  forgetSourcePrimary,
   killReplicator,
   killSourcePrimary,
   primariesOf,
@@ -73,12 +74,17 @@ test.for(CELLS.filter(({ isDefault }) => isDefault || IS_FULL))(
     await killReplicator(target);
     await untilReplicated(target, writers);
 
-    const pausedAtMs = performance.now();
     for (const error of await Promise.all(writers.map((writer) => writer.stop())))
       expect(error).toBeNull();
-    expect(await holdfast(directory, 'promote', 'shop', '--fence', '--yes')).toMatch(
-      /^shop is promoted and accepts writes\nThe source was fenced/,
-    );
+    const promote = () => holdfast(directory, 'promote', 'shop', '--fence', '--yes');
+    await expect(promote()).rejects.toThrow(`fenced: 127.0.0.1:${source.primaries[0].port}`);
+    const laterWriter = new Writer(source.replicas[0].port, TAGS[0]);
+    await untilReplicated(target, [laterWriter]);
+    expect(await laterWriter.stop()).toBeNull();
+    await forgetSourcePrimary(source);
+
+    const pausedAtMs = performance.now();
+    expect(await promote()).toMatch(/^shop is promoted and accepts writes\nThe source was fenced/);
     await vi.waitFor(async () => expect(await probeWrite(target)).toBe(':0\r\n'), PATIENTLY);
     const pauseMs = Math.round(performance.now() - pausedAtMs);
 

@@ -122,9 +122,10 @@ export class RedisSource implements Source {
   async cutover(target: Target, fenceMode: FenceMode = 'never'): Promise<CutoverResult> {
     const [group, definitions] = [this.#group, this.#definitions];
     if (group === null || definitions === null) return NOT_CONNECTED;
+    const needsFullFence = fenceMode === 'always';
     const check = (fence: Fence | null): Promise<CutoverResult> =>
-      checkCutover({ config: this.#config, group, target, definitions, fence });
-    if (fenceMode === 'always') return await check(this.fence);
+      checkCutover({ config: this.#config, group, target, definitions, fence, needsFullFence });
+    if (needsFullFence) return await check(this.fence);
     if (fenceMode === 'never' || performance.now() < this.#unfencedUntilMs)
       return await check(null);
     if (!this.fence.isSet) {

@@ -79,3 +79,20 @@ export async function killSourcePrimary({
     new RegExp(String(replicas[0].port)),
   );
 }
+
+/** Removes the primary that `killSourcePrimary` has killed from the source, as `promote --fence` requires. */
+export async function forgetSourcePrimary({
+  primaries: [killed, ...others],
+  replicas,
+  sentinel,
+}: TestSource): Promise<void> {
+  if (sentinel !== null) {
+    // A reset during the failover would cancel it.
+    await untilReply(sentinel, 'SENTINEL REPLICAS shop', new RegExp(`:${killed.port}\\b`));
+    return await untilReply(sentinel, 'SENTINEL RESET shop', /^:1/);
+  }
+  const nodes = await replicas[0].client.call('CLUSTER', 'NODES');
+  const id = new RegExp(`^(\\w+) \\S+:${killed.port}@`, 'm').exec(nodes)?.[1];
+  for (const node of [...others, ...replicas])
+    await untilReply(node, `CLUSTER FORGET ${id}`, /^\+OK|Unknown node/);
+}

@@ -17,7 +17,7 @@ const UNFENCED =
 const PROMOTE_OPTIONS = {
   fence: {
     type: 'boolean',
-    help: 'Fence a Redis source at once, even if clients still write, and fail if the source forbids that.',
+    help: 'Fence a Redis source at once, even if clients still write, and fail if any of its nodes cannot be fenced.',
   },
   'no-fence': {
     type: 'boolean',

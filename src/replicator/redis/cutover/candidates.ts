@@ -11,21 +11,23 @@ export interface Candidate {
 }
 
 /**
- * A standalone server has no such list, so its result is empty.
+ * A standalone server has no such list, so its result is empty. The result is null if Sentinel refuses the query.
  *
  * @param contact the address of a Sentinel or of any node
  */
 export async function failoverCandidates(
   config: RedisSourceConfig,
   contact: string,
-): Promise<Candidate[]> {
+): Promise<Candidate[] | null> {
   const endpoint = await endpointOf(config, contact);
   const { sentinel } = endpoint;
   const query = withConnection({ ...endpoint, ...sentinel?.login }, contact, (connection) =>
     sentinel === null ? queryCluster(connection) : querySentinel(connection, sentinel.masterName),
   );
+  const candidates = await orNull(query);
+  if (candidates === null) return sentinel === null ? [] : null;
   // A replicator announces no port.
-  return ((await orNull(query)) ?? []).filter(({ address }) => !address.endsWith(':0'));
+  return candidates.filter(({ address }) => !address.endsWith(':0'));
 }
 
 /** A former primary that has not rejoined is listed as a primary without slots. */
@@ -38,9 +40,13 @@ async function queryCluster(connection: Connection): Promise<Candidate[]> {
   });
 }
 
+/** Until a failover ends, Sentinel lists the former primary only as the master. */
 async function querySentinel(connection: Connection, name: string): Promise<Candidate[]> {
-  const rows = await connection.call<string[][]>(['SENTINEL', 'REPLICAS', name]);
-  return rows
+  const [master, replicas] = await Promise.all([
+    connection.call<string[]>(['SENTINEL', 'MASTER', name]),
+    connection.call<string[][]>(['SENTINEL', 'REPLICAS', name]),
+  ]);
+  return [master, ...replicas]
     .map(recordOf)
     .map(({ ip, port, flags }) => ({ address: `${ip}:${port}`, isDown: flags.includes('s_down') }));
 }

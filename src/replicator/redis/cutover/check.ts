@@ -47,6 +47,8 @@ export interface Cutover {
   readonly definitions: DefinitionSync;
   /** null if the clients must have stopped by themselves. */
   readonly fence: Fence | null;
+  /** True if the fence must also cover every known replica. */
+  readonly needsFullFence: boolean;
 }
 
 export async function checkCutover(cutover: Cutover): Promise<CutoverResult> {
@@ -99,9 +101,9 @@ function catchingUp({ error }: Target): CutoverResult {
   return error === null ? CATCHING_UP : waiting(error.code, error.message);
 }
 
-/** Returns null once all primaries are fenced. */
+/** Returns null once the source is fenced. */
 async function setFence(
-  { group, target, definitions }: Cutover,
+  { group, target, definitions, needsFullFence }: Cutover,
   fence: Fence,
 ): Promise<CutoverResult | null> {
   const receivers = group.streams.map(({ receiver }) => receiver);
@@ -116,7 +118,12 @@ async function setFence(
       receivers.map(({ address }) => address),
       group.contact,
     );
-    return null;
+    if (!needsFullFence || fence.gaps === '') return null;
+    return {
+      result: 'refused',
+      code: 'FenceIncomplete',
+      message: `the fence is incomplete: fix that, or stop the clients and promote without --fence (${fence.gaps})`,
+    };
   } catch (error) {
     if (!(error instanceof ReplyError)) throw error;
     return {

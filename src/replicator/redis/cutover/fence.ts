@@ -19,6 +19,8 @@ const MIN_REPLICAS = 'min-replicas-to-write';
 const MAX_LAG = 'min-replicas-max-lag';
 const UNREACHABLE_REPLICAS = '1000000';
 const SHOWN_NODES = 8;
+const LIST_FORBIDDEN =
+  'replicas that are down are unknown, because the Sentinel user lacks +sentinel|master +sentinel|replicas';
 /** The maximum segment lifetime of TCP. A command without a reply may still reach its node for this long. */
 const IN_TRANSIT_MS = 120_000;
 
@@ -43,6 +45,7 @@ export class Fence implements SourceFence {
   readonly #stores = new Sequence();
   #nodes: FencedNodes = {};
   #unfencedReplicas: readonly string[] = [];
+  #isListForbidden = false;
   #pendingSets = 0;
   #isRemoved = false;
   #setting: { readonly primaries: string; readonly result: Promise<void> } | null = null;
@@ -68,9 +71,14 @@ export class Fence implements SourceFence {
     const steps = [...groups].map(
       ([words, nodes]) => `run "CONFIG SET ${words}" on ${list(nodes)}`,
     );
-    if (this.#unfencedReplicas.length > 0)
-      steps.push(`these replicas could not be fenced: ${list(this.#unfencedReplicas)}`);
+    if (this.gaps !== '') steps.push(this.gaps);
     return steps.join('; ');
+  }
+
+  /** Names the replicas that would accept writes after a failover; '' if there are none. */
+  get gaps(): string {
+    if (this.#unfencedReplicas.length === 0) return this.#isListForbidden ? LIST_FORBIDDEN : '';
+    return `these replicas could not be fenced: ${list(this.#unfencedReplicas)}`;
   }
 
   async accepts(token: string): Promise<boolean> {
@@ -101,7 +109,9 @@ export class Fence implements SourceFence {
 
   #set(primaries: readonly string[], contact: string): Promise<void> {
     return this.#serialize(async (spool) => {
-      const candidates = await failoverCandidates(this.#config, contact);
+      const listed = await failoverCandidates(this.#config, contact);
+      this.#isListForbidden = listed === null;
+      const candidates = (listed ?? []).filter(({ address }) => !primaries.includes(address));
       // The address of a failed node may belong to another server by now.
       const replicas = new Set(
         candidates.flatMap(({ address, isDown }) => (isDown ? [] : address)),
@@ -163,6 +173,7 @@ export class Fence implements SourceFence {
   /** Keeps the record of a node that is or may become fenced, for the status and for a later attempt. */
   async #remove(spool: Spool): Promise<void> {
     this.#unfencedReplicas = [];
+    this.#isListForbidden = false;
     const startedMs = Date.now();
     await this.#onEach(Object.keys(this.#nodes), async (connection, address) => {
       const { original, uncertainUntilMs } = this.#nodes[address];
