@@ -1,6 +1,8 @@
 /** Tests the end of a live migration against real servers: slow and paused writers, the fence, and WAIT. */
+import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { infoField } from '#clients/redis/info.ts';
 import { CUTOVER_TIMEOUT_MS } from '#protocol/replicator/status.ts';
 import { Fence } from '#replicator/redis/cutover/fence.ts';
 import { Relay } from './copy-faults/relay.ts';
@@ -109,8 +111,8 @@ test('the fence covers replicas, needs the token, and is removed by a restarted 
   await target.restart(() => Promise.resolve());
   await untilMatch(() => target.status(), {
     fence:
-      `run "CONFIG SET min-replicas-to-write 1 min-replicas-max-lag 0" on 127.0.0.1:${primary.port}; ` +
-      `run "CONFIG SET min-replicas-to-write 0" on 127.0.0.1:${replica.port}`,
+      `run "CONFIG SET min-replicas-to-write 0" on 127.0.0.1:${replica.port}; ` +
+      `run "CONFIG SET min-replicas-to-write 1 min-replicas-max-lag 0" on 127.0.0.1:${primary.port}`,
   });
 
   await target.unfence();
@@ -147,7 +149,7 @@ test('the fence is set on all primaries at once, and a later process removes it 
   const allAsked = Promise.withResolvers<void>();
   let asked = 0;
   const untilAllAsked = (text: string): Promise<void> | null => {
-    if (!text.includes('CONFIG')) return null;
+    if (!text.includes('1000000')) return null;
     if (++asked === primaries.length) allAsked.resolve();
     return allAsked.promise;
   };
@@ -212,8 +214,8 @@ test.each(['cluster', 'sentinel'] as const)(
       code: 'FenceIncomplete',
       message: expect.stringContaining(addressOf(down)),
     });
+    expect(await minReplicasOf(source.primaries[0])).toBe('0');
     await target.unfence();
-    await expect.poll(() => minReplicasOf(source.primaries[0])).toBe('0');
     await untilMatch(() => target.fenceIfIdle(), { result: 'ready', isFenced: true });
     expect(target.status()?.fence?.split('could not be fenced: ')[1]).toBe(addressOf(down));
     for (const node of others) expect(await minReplicasOf(node)).toBe('1000000');
@@ -224,8 +226,69 @@ test('the fence is incomplete if Sentinel does not list the replicas', async () 
   const { config, primaries, sentinel } = await startTestSource({ mode: 'sentinel' });
   await sentinel?.client.call('ACL', 'SETUSER', 'default', '-sentinel|replicas');
   const fence = new Fence(config, 'shop');
-  await fence.set(primaries.map(addressOf), addressOf(config));
-  expect(fence.gaps).toContain('+sentinel|replicas');
+  const set = (needsAll: boolean) =>
+    fence.set(primaries.map(addressOf), addressOf(config), needsAll);
+  await expect(set(true)).rejects.toMatchObject({ code: 'FenceIncomplete' });
+  await set(false);
+  expect(fence.undo).toContain('+sentinel|replicas');
+  expect(await minReplicasOf(primaries[0])).toBe('1000000');
+});
+
+test('the fence is refused while a source behind Sentinel has two primaries', async () => {
+  const source = await startTestSource({ mode: 'sentinel', hasReplicas: true });
+  const { config, primaries, replicas, sentinel } = source;
+  if (sentinel) await untilReply(sentinel, 'SENTINEL REPLICAS shop', /slave/);
+  // Sentinel would otherwise turn the node into a replica again.
+  await run(replicas[0], 'REPLICAOF NO ONE', 'ACL SETUSER default -slaveof -replicaof');
+  const setting = new Fence(config, 'shop').set(primaries.map(addressOf), addressOf(config));
+  await expect(setting).rejects.toMatchObject({ code: 'SourceFailingOver' });
+  expect(await minReplicasOf(primaries[0])).toBe('0');
+});
+
+test.each(SERVERS)(
+  '%s: the removal rewrites only a configuration file with the fence',
+  async (server) => {
+    const { config, primaries } = await startTestSource({ server, hasConfigFile: true });
+    const [primary] = primaries;
+    const path = infoField(await primary.client.call('INFO', 'server'), 'config_file') ?? '';
+    const fence = new Fence(config, 'shop');
+    const fileAfter = async (...whileFenced: string[]): Promise<string> => {
+      await fence.set([addressOf(config)], addressOf(config));
+      await run(primary, ...whileFenced);
+      await fence.remove();
+      return await readFile(path, 'utf8');
+    };
+    expect(await fileAfter('PING')).toBe('');
+    expect(await fileAfter('CONFIG REWRITE')).not.toContain('to-write 1000000');
+    expect(fence.undo).toBe('');
+
+    expect(await fileAfter('CONFIG REWRITE', 'ACL SETUSER default -config|rewrite')).toContain(
+      'to-write 1000000',
+    );
+    await fence.remove();
+    expect([await minReplicasOf(primary), fence.undo]).toEqual([
+      '0',
+      expect.stringContaining('CONFIG REWRITE'),
+    ]);
+    await run(
+      primary,
+      'ACL SETUSER default +@all',
+      'CONFIG REWRITE',
+      'ACL SETUSER default -config|rewrite',
+    );
+    await fence.remove();
+    expect(fence.undo).toBe('');
+  },
+);
+
+test('the fence of an earlier promotion stays, and the printed command removes it', async () => {
+  const { config, primaries } = await startTestSource({
+    options: { 'min-replicas-to-write': 1_000_000 },
+  });
+  const fence = new Fence(config, 'shop');
+  await fence.set([addressOf(config)], addressOf(config));
+  expect(fence.undo).toContain('"CONFIG SET min-replicas-to-write 0"');
+  await fence.remove();
   expect(await minReplicasOf(primaries[0])).toBe('1000000');
 });
 

@@ -12,6 +12,7 @@ export interface SourceOptions {
   readonly server?: ServerName;
   readonly mode?: 'standalone' | 'sentinel' | 'cluster';
   /** Gives each primary one replica. */
+  readonly hasConfigFile?: boolean;
   readonly hasReplicas?: boolean;
   /** The nodes also use TLS among themselves, and require a client certificate. */
   readonly hasTls?: boolean;
@@ -115,7 +116,9 @@ async function startNode(source: SourceOptions, dir: string): Promise<SourceNode
     ...(source.hasTls && tlsOptions(dir, tlsPort)),
     ...source.options,
   });
-  return await withClient(await launch(server, options, []), source);
+  const files = source.hasConfigFile ? [join(await mkdtemp(join(dir, 'node-')), 'redis.conf')] : [];
+  for (const file of files) await writeFile(file, '');
+  return await withClient(await launch(server, options, files), source);
 }
 
 function tlsOptions(dir: string, port: number): Record<string, string | number> {

@@ -77,7 +77,7 @@ test.for(CELLS.filter(({ isDefault }) => isDefault || IS_FULL))(
     for (const error of await Promise.all(writers.map((writer) => writer.stop())))
       expect(error).toBeNull();
     const promote = () => holdfast(directory, 'promote', 'shop', '--fence', '--yes');
-    await expect(promote()).rejects.toThrow(`fenced: 127.0.0.1:${source.primaries[0].port}`);
+    await expect(promote()).rejects.toThrow(`replica 127.0.0.1:${source.primaries[0].port}`);
     const laterWriter = new Writer(source.replicas[0].port, TAGS[0]);
     await untilReplicated(target, [laterWriter]);
     expect(await laterWriter.stop()).toBeNull();

@@ -7,7 +7,7 @@ import { StopFollowing } from '#replicator/target/stop.ts';
 import type { Target } from '#replicator/target/target.ts';
 import type { DefinitionSync } from '#replicator/redis/definitions/sync.ts';
 import type { Slots } from '#replicator/redis/discovery.ts';
-import type { Fence } from './fence.ts';
+import { type Fence, FenceRefusal } from './fence.ts';
 import { pauseStateOf } from './pause.ts';
 import type { ReceiverGroup } from '#replicator/redis/receiver-group.ts';
 
@@ -117,14 +117,12 @@ async function setFence(
     await fence.set(
       receivers.map(({ address }) => address),
       group.contact,
+      needsFullFence,
     );
-    if (!needsFullFence || fence.gaps === '') return null;
-    return {
-      result: 'refused',
-      code: 'FenceIncomplete',
-      message: `the fence is incomplete: fix that, or stop the clients and promote without --fence (${fence.gaps})`,
-    };
+    return null;
   } catch (error) {
+    if (error instanceof FenceRefusal)
+      return { result: 'refused', code: error.code, message: error.message };
     if (!(error instanceof ReplyError)) throw error;
     return {
       result: 'refused',

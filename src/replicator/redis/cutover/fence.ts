@@ -1,39 +1,39 @@
-/**
- * Fences the source for a cutover: it raises `min-replicas-to-write`, so that every write fails with NOREPLICAS.
- * A node's previous settings are in the spool before they change, so a restarted replicator can restore them.
- */
+/** Fences all nodes of the source for a cutover, and keeps their records in the spool. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { type Connection, recordOf } from '#clients/redis/connection.ts';
+import type { Connection } from '#clients/redis/connection.ts';
 import { ReplyError } from '#clients/redis/errors.ts';
-import { Info } from '#clients/redis/info.ts';
 import { FENCE_TOKEN_PREFIX, type RedisSourceConfig } from '#protocol/replicator/config.ts';
 import { Sequence } from '#service/concurrency/concurrency.ts';
 import { Spool } from '#replicator/spool/spool.ts';
 import type { SourceFence } from '#replicator/target/source.ts';
 import { withNode } from '#replicator/redis/endpoint.ts';
 import { failoverCandidates } from './candidates.ts';
+import {
+  type FencedNode,
+  fenceNode,
+  MIN_REPLICAS,
+  type NodeState,
+  stateOf,
+  undoCommands,
+  unfenceNode,
+} from './node-fence.ts';
 
-const MIN_REPLICAS = 'min-replicas-to-write';
-/** A value of 0 disables the other setting. */
-const MAX_LAG = 'min-replicas-max-lag';
-const UNREACHABLE_REPLICAS = '1000000';
 const SHOWN_NODES = 8;
 const LIST_FORBIDDEN =
-  'replicas that are down are unknown, because the Sentinel user lacks +sentinel|master +sentinel|replicas';
-/** The maximum segment lifetime of TCP. A command without a reply may still reach its node for this long. */
-const IN_TRANSIT_MS = 120_000;
+  'Sentinel does not list the replicas, so some may stay writable; grant +sentinel|master +sentinel|replicas';
 
-type Settings = Readonly<Record<string, string>>;
+/** The state of the source rules out a safe fence. */
+export class FenceRefusal extends Error {
+  readonly code: string;
 
-interface FencedNode {
-  /** Identifies a node that has several addresses, such as a hostname and an IP address. */
-  readonly runId: string;
-  /** The previous values of the changed settings. */
-  readonly original: Settings;
-  /** Until this Unix time, an unanswered CONFIG SET may still take effect. */
-  readonly uncertainUntilMs: number;
+  constructor(code: string, message: string) {
+    super(message);
+    this.code = code;
+  }
 }
+
+type UseNode = (connection: Connection, address: string) => Promise<void>;
 
 /** By address. */
 type FencedNodes = Readonly<Record<string, FencedNode>>;
@@ -48,7 +48,7 @@ export class Fence implements SourceFence {
   #isListForbidden = false;
   #pendingSets = 0;
   #isRemoved = false;
-  #setting: { readonly primaries: string; readonly result: Promise<void> } | null = null;
+  #setting: { readonly key: string; readonly result: Promise<void> } | null = null;
 
   constructor(config: RedisSourceConfig, clusterId: string) {
     this.#config = config;
@@ -64,21 +64,15 @@ export class Fence implements SourceFence {
 
   get undo(): string {
     const groups = Map.groupBy(Object.keys(this.#nodes), (address) =>
-      Object.entries(this.#nodes[address].original).flat().join(' '),
+      undoCommands(this.#nodes[address]),
     );
     if (groups.size === 0)
       return this.#pendingSets > 0 ? `restore ${MIN_REPLICAS} on each node` : '';
-    const steps = [...groups].map(
-      ([words, nodes]) => `run "CONFIG SET ${words}" on ${list(nodes)}`,
-    );
-    if (this.gaps !== '') steps.push(this.gaps);
+    const steps = [...groups].map(([commands, nodes]) => `run ${commands} on ${list(nodes)}`);
+    if (this.#unfencedReplicas.length > 0)
+      steps.push(`these replicas could not be fenced: ${list(this.#unfencedReplicas)}`);
+    if (this.#isListForbidden) steps.push(LIST_FORBIDDEN);
     return steps.join('; ');
-  }
-
-  /** Names the replicas that would accept writes after a failover; '' if there are none. */
-  get gaps(): string {
-    if (this.#unfencedReplicas.length === 0) return this.#isListForbidden ? LIST_FORBIDDEN : '';
-    return `these replicas could not be fenced: ${list(this.#unfencedReplicas)}`;
   }
 
   async accepts(token: string): Promise<boolean> {
@@ -89,51 +83,33 @@ export class Fence implements SourceFence {
   }
 
   /**
-   * Fences the primaries, and their replicas in case of a failover. If a primary refuses, it removes the fence and
-   * rejects with the ReplyError. A repeated call joins the running one, because a queue of slow calls would delay
-   * every result beyond the time limit of its check.
+   * Fences the replicas and then the primaries, so that a {@link FenceRefusal} interrupts no writes. If a primary
+   * refuses, it removes the fence and rejects with the ReplyError. A repeated call joins the running one, because a
+   * queue of slow calls would delay every result beyond the time limit of its check.
    *
    * @param contact the address of a Sentinel or of any node
+   * @param needsAll true if every known replica must be fenced
    */
-  set(primaries: readonly string[], contact: string): Promise<void> {
-    if (this.#setting?.primaries === primaries.join()) return this.#setting.result;
+  set(primaries: readonly string[], contact: string, needsAll = false): Promise<void> {
+    const key = [needsAll, ...primaries].join();
+    if (this.#setting?.key === key) return this.#setting.result;
     this.#isRemoved = false;
     this.#pendingSets++;
-    const result = this.#set(primaries, contact).finally(() => {
+    const result = this.#serialize(async (spool) => {
+      const states = new Map<string, NodeState>();
+      await this.#onPrimaries(spool, primaries, async (connection, address) => {
+        states.set(address, await stateOf(connection));
+      });
+      await this.#setOnReplicas(spool, states, contact, needsAll);
+      await this.#onPrimaries(spool, primaries, (connection, address) =>
+        this.#setOn(connection, address, spool),
+      );
+    }).finally(() => {
       this.#pendingSets--;
       if (this.#setting?.result === result) this.#setting = null;
     });
-    this.#setting = { primaries: primaries.join(), result };
+    this.#setting = { key, result };
     return result;
-  }
-
-  #set(primaries: readonly string[], contact: string): Promise<void> {
-    return this.#serialize(async (spool) => {
-      const listed = await failoverCandidates(this.#config, contact);
-      this.#isListForbidden = listed === null;
-      const candidates = (listed ?? []).filter(({ address }) => !primaries.includes(address));
-      // The address of a failed node may belong to another server by now.
-      const replicas = new Set(
-        candidates.flatMap(({ address, isDown }) => (isDown ? [] : address)),
-      );
-      const failed = await this.#onEach(primaries, async (connection, address) => {
-        await this.#setOn(connection, address, spool);
-        for (const replica of await replicasOf(connection)) replicas.add(replica);
-      });
-      const errors = [...failed.values()];
-      const refusal = errors.find((error) => error instanceof ReplyError);
-      if (refusal !== undefined) await this.#remove(spool);
-      if (errors.length > 0) throw refusal ?? errors[0];
-      // An unreachable replica delays only the first check, and the report names it.
-      const tried = [...replicas].filter((address) => !this.#unfencedReplicas.includes(address));
-      const unfenced = await this.#onEach(tried, (connection, address) =>
-        this.#setOn(connection, address, spool),
-      );
-      const all = new Set([...replicas, ...candidates.map(({ address }) => address)]);
-      this.#unfencedReplicas = [...all]
-        .filter((address) => !tried.includes(address) || unfenced.has(address))
-        .sort();
-    });
   }
 
   remove(): Promise<void> {
@@ -142,53 +118,64 @@ export class Fence implements SourceFence {
     return this.#serialize((spool) => this.#remove(spool));
   }
 
-  async #setOn(connection: Connection, address: string, spool: Spool): Promise<void> {
-    const [current, runId] = await Promise.all([settingsOf(connection), runIdOf(connection)]);
-    const changes = Object.entries({
-      [MIN_REPLICAS]: UNREACHABLE_REPLICAS,
-      ...(current[MAX_LAG] === '0' && { [MAX_LAG]: '10' }),
+  async #setOnReplicas(
+    spool: Spool,
+    primaries: ReadonlyMap<string, NodeState>,
+    contact: string,
+    needsAll: boolean,
+  ): Promise<void> {
+    const listed = await failoverCandidates(this.#config, contact);
+    if (listed === null && needsAll) throw new FenceRefusal('FenceIncomplete', LIST_FORBIDDEN);
+    const states = [...primaries.values()];
+    const candidates = [
+      ...(listed ?? []).filter(({ address }) => !primaries.has(address)),
+      ...states.flatMap(({ replicas }) => replicas.map((address) => ({ address, isDown: false }))),
+    ];
+    // The address of a failed node may belong to another server by now.
+    const tried = new Set(candidates.flatMap(({ address, isDown }) => (isDown ? [] : address)));
+    // An unreachable replica delays only the first check, and the report names it.
+    if (!needsAll) for (const address of this.#unfencedReplicas) tried.delete(address);
+    const errors = await this.#onEach([...tried], async (connection, address) => {
+      await this.#setOn(connection, address, spool);
+      // A cluster may have primaries without slots.
+      if (this.#config.sentinel === null) return;
+      const { isPrimary, runId } = await stateOf(connection);
+      if (isPrimary && runId !== states[0].runId) throw secondPrimary(address);
     });
-    const before = address in this.#nodes ? this.#nodes[address] : undefined;
-    const known = before ?? Object.values(this.#nodes).find((node) => node.runId === runId);
-    const node: FencedNode = {
-      runId: runId || address,
-      original:
-        known?.original ?? Object.fromEntries(changes.map(([name]) => [name, current[name]])),
-      uncertainUntilMs: before?.uncertainUntilMs ?? 0,
-    };
-    if (changes.every(([name, value]) => current[name] === value)) {
-      if (known === undefined) await this.#put(spool, address, node);
-      return;
-    }
-    await this.#put(spool, address, { ...node, uncertainUntilMs: Date.now() + IN_TRANSIT_MS });
-    try {
-      await connection.call(['CONFIG', 'SET', ...changes.flat()]);
-    } catch (error) {
-      if (error instanceof ReplyError) await this.#put(spool, address, before);
-      throw error;
-    }
-    await this.#put(spool, address, node);
+    for (const error of errors.values()) if (error instanceof FenceRefusal) throw error;
+    const unfenced = [...new Set(candidates.map(({ address }) => address))]
+      .filter((address) => !tried.has(address) || errors.has(address))
+      .sort();
+    if (needsAll && unfenced.length > 0)
+      throw unfencedReplica(unfenced[0], errors.get(unfenced[0]));
+    this.#unfencedReplicas = unfenced;
+    this.#isListForbidden = listed === null;
   }
 
-  /** Keeps the record of a node that is or may become fenced, for the status and for a later attempt. */
+  #setOn(connection: Connection, address: string, spool: Spool): Promise<void> {
+    const all = (): FencedNode[] => Object.values(this.#nodes);
+    return fenceNode(connection, this.#nodes[address], all, (node) =>
+      this.#put(spool, address, node),
+    );
+  }
+
   async #remove(spool: Spool): Promise<void> {
     this.#unfencedReplicas = [];
     this.#isListForbidden = false;
-    const startedMs = Date.now();
-    await this.#onEach(Object.keys(this.#nodes), async (connection, address) => {
-      const { original, uncertainUntilMs } = this.#nodes[address];
-      // An administrator or a restart may have changed the setting since.
-      if ((await settingsOf(connection))[MIN_REPLICAS] === UNREACHABLE_REPLICAS)
-        await connection.call(['CONFIG', 'SET', ...Object.entries(original).flat()]);
-      if (uncertainUntilMs <= startedMs) await this.#put(spool, address, undefined);
-    });
+    await this.#onEach(Object.keys(this.#nodes), (connection, address) =>
+      unfenceNode(connection, this.#nodes[address], (node) => this.#put(spool, address, node)),
+    );
+  }
+
+  async #onPrimaries(spool: Spool, primaries: readonly string[], use: UseNode): Promise<void> {
+    const errors = [...(await this.#onEach(primaries, use)).values()];
+    const refusal = errors.find((error) => error instanceof ReplyError);
+    if (refusal !== undefined) await this.#remove(spool);
+    if (errors.length > 0) throw refusal ?? errors[0];
   }
 
   /** Uses all nodes at once, so that the time does not grow with their number. Returns the errors by address. */
-  async #onEach(
-    addresses: readonly string[],
-    use: (connection: Connection, address: string) => Promise<void>,
-  ): Promise<Map<string, Error>> {
+  async #onEach(addresses: readonly string[], use: UseNode): Promise<Map<string, Error>> {
     const errors = new Map<string, Error>();
     const uses = addresses.map((address) =>
       withNode(this.#config, address, (connection) => use(connection, address)).catch(
@@ -218,18 +205,18 @@ export class Fence implements SourceFence {
   }
 }
 
-async function runIdOf(connection: Connection): Promise<string> {
-  return new Info(await connection.call(['INFO', 'server'])).text('run_id');
+function secondPrimary(address: string): FenceRefusal {
+  return new FenceRefusal(
+    'SourceFailingOver',
+    `${address} is a second primary of the source, and the cluster lacks its latest writes; wait until Sentinel has finished the failover, which discards the writes of one primary`,
+  );
 }
 
-async function settingsOf(connection: Connection): Promise<Settings> {
-  return recordOf(await connection.call<string[]>(['CONFIG', 'GET', MIN_REPLICAS, MAX_LAG]));
-}
-
-/** Omits replicators, which announce no port. */
-async function replicasOf(connection: Connection): Promise<string[]> {
-  const rows = new Info(await connection.call(['INFO', 'replication'])).rows('slave');
-  return rows.filter(({ port }) => port !== '0').map(({ ip, port }) => `${ip}:${port}`);
+function unfencedReplica(address: string, error: Error | undefined): FenceRefusal {
+  return new FenceRefusal(
+    'FenceIncomplete',
+    `replica ${address} cannot be fenced: repair it, or stop it permanently and remove it with CLUSTER FORGET or SENTINEL RESET (${error?.message ?? 'the source reports it as down'})`,
+  );
 }
 
 function list(nodes: readonly string[]): string {
