@@ -83,7 +83,7 @@ export class Fence implements SourceFence {
   }
 
   /**
-   * Fences the replicas and then the primaries, so that a {@link FenceRefusal} interrupts no writes. If a primary
+   * Fences the replicas and then the primaries, so that a faulty replica interrupts no writes. If a primary
    * refuses, it removes the fence and rejects with the ReplyError. A repeated call joins the running one, because a
    * queue of slow calls would delay every result beyond the time limit of its check.
    *
