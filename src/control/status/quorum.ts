@@ -2,6 +2,7 @@
  * Computes the condition `QuorumHealthy`. A voter counts only if it is connected to its shard: a response to the
  * operator does not show that the members can reach each other. Pure.
  */
+import type { ConditionValue } from '#api/schema/blocks.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import { leaderAmong } from '#control/topology/membership.ts';
 import type { ShardView } from '#control/topology/shard.ts';
@@ -92,7 +93,7 @@ export function quorum(facts: ClusterFacts, now: string): ClusterIntent {
     return { type, status: 'False', reason: 'MajorityLost', message: facts.describeLoss(lost) };
   }
   const leaderless = visible.filter((shard) => !hasLeader(shard));
-  if (leaderless.length > 0) return withoutLeader(facts, leaderless, now);
+  if (leaderless.length > 0) return withoutLeader(facts, leaderless, before, now);
   if (hidden.length > 0) {
     const message = `the operator cannot reach any member of shard ${namesOf(hidden)}, although their pods are ready`;
     return { type, status: 'Unknown', reason: 'MembersUnknown', message };
@@ -113,9 +114,9 @@ export function quorum(facts: ClusterFacts, now: string): ClusterIntent {
 function withoutLeader(
   facts: ClusterFacts,
   shards: readonly ShardView[],
+  before: ConditionValue | undefined,
   now: string,
 ): ClusterIntent {
-  const before = facts.previous?.conditions.find((one) => one.type === type);
   // The condition is also `Unknown` while shards are formed, so its transition time can be older than the election.
   const times = [before?.lastTransitionTime, ...shards.map(({ record }) => record?.createdAt)];
   const sinceMs = Math.max(...times.map((time) => Date.parse(time ?? now)));
