@@ -11,8 +11,8 @@ import { launch, RedisConnection } from './redis-server.ts';
 export interface SourceOptions {
   readonly server?: ServerName;
   readonly mode?: 'standalone' | 'sentinel' | 'cluster';
-  /** Gives each primary one replica. */
   readonly hasConfigFile?: boolean;
+  /** Gives each primary one replica. */
   readonly hasReplicas?: boolean;
   /** The nodes also use TLS among themselves, and require a client certificate. */
   readonly hasTls?: boolean;
@@ -132,13 +132,13 @@ function tlsOptions(dir: string, port: number): Record<string, string | number> 
   };
 }
 
-async function startSentinel(
+export async function startSentinel(
   source: SourceOptions,
   dir: string,
   primary: SourceNode,
 ): Promise<SourceNode> {
   const { server = 'redis-server', password = '' } = source;
-  const file = join(dir, 'sentinel.conf');
+  const file = join(await mkdtemp(join(dir, 'sentinel-')), 'sentinel.conf');
   const login = password === '' ? '' : `sentinel auth-pass shop ${password}\n`;
   await writeFile(file, `sentinel monitor shop ${HOST} ${primary.sourcePort} 1\n${login}`);
   const options = (_: number, tlsPort: number): Record<string, string | number> => ({

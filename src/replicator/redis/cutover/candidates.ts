@@ -1,17 +1,38 @@
-/** Lists the nodes that could become primaries. Unlike `INFO replication`, the list includes disconnected ones. */
+/**
+ * Lists the nodes that could become primaries. Unlike `INFO replication`, the list includes disconnected ones. It
+ * combines the views of all Sentinels or cluster nodes, because one of them may have forgotten such a node.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
 import { type Connection, recordOf } from '#clients/redis/connection.ts';
 import { withConnection } from '#clients/redis/endpoint.ts';
 import { orNull } from '#clients/redis/errors.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
-import { endpointOf } from '#replicator/redis/endpoint.ts';
+import { type ConnectOptions, endpointOf } from '#replicator/redis/endpoint.ts';
+
+/** Short, because the source may already be fenced while a check waits for an unreachable peer. */
+const PEER_TIMEOUT_MS = 2000;
+/** Sentinels announce themselves every 2 seconds. */
+const PEER_DISCOVERY_MS = 4000;
 
 export interface Candidate {
   readonly address: string;
   readonly isDown: boolean;
 }
 
+/** The source as one Sentinel or cluster node knows it. */
+interface View {
+  /** Two views describe the same source if they have one of these in common. */
+  readonly nodeIds: ReadonlySet<string>;
+  readonly candidates: readonly Candidate[];
+  /** The other Sentinels or cluster nodes. */
+  readonly peers: readonly Candidate[];
+  /** The time until `peers` is complete. */
+  readonly discoveryMs: number;
+}
+
 /**
  * A standalone server has no such list, so its result is empty. The result is null if Sentinel refuses the query.
+ * An address appears once for each view that contains it.
  *
  * @param contact the address of a Sentinel or of any node
  */
@@ -19,34 +40,80 @@ export async function failoverCandidates(
   config: RedisSourceConfig,
   contact: string,
 ): Promise<Candidate[] | null> {
-  const endpoint = await endpointOf(config, contact);
-  const { sentinel } = endpoint;
-  const query = withConnection({ ...endpoint, ...sentinel?.login }, contact, (connection) =>
-    sentinel === null ? queryCluster(connection) : querySentinel(connection, sentinel.masterName),
-  );
-  const candidates = await orNull(query);
-  if (candidates === null) return sentinel === null ? [] : null;
+  const own = await orNull(completeViewAt(config, contact));
+  if (own === null) return config.sentinel === null ? [] : null;
+  const queries = own.peers
+    .filter(({ isDown }) => !isDown)
+    .map(({ address }) =>
+      viewAt(config, address, { signal: AbortSignal.timeout(PEER_TIMEOUT_MS) }).catch(() => []),
+    );
+  // The address of a peer may belong to another source by now.
+  const others = (await Promise.all(queries))
+    .flat()
+    .filter(({ nodeIds }) => !nodeIds.isDisjointFrom(own.nodeIds));
+  const candidates = [own, ...others].flatMap((view) => view.candidates);
   // A replicator announces no port.
   return candidates.filter(({ address }) => !address.endsWith(':0'));
 }
 
+async function completeViewAt(config: RedisSourceConfig, address: string): Promise<View> {
+  const view = await viewAt(config, address);
+  if (view.discoveryMs === 0) return view;
+  await delay(view.discoveryMs);
+  return await viewAt(config, address);
+}
+
+async function viewAt(
+  config: RedisSourceConfig,
+  address: string,
+  options?: ConnectOptions,
+): Promise<View> {
+  const endpoint = await endpointOf(config, address, options);
+  const { sentinel } = endpoint;
+  return await withConnection({ ...endpoint, ...sentinel?.login }, address, (connection) =>
+    sentinel === null ? queryCluster(connection) : querySentinel(connection, sentinel.masterName),
+  );
+}
+
 /** A former primary that has not rejoined is listed as a primary without slots. */
-async function queryCluster(connection: Connection): Promise<Candidate[]> {
+async function queryCluster(connection: Connection): Promise<View> {
   const lines = (await connection.call(['CLUSTER', 'NODES'])).trim().split('\n');
-  return lines.flatMap((line) => {
-    const [_id, endpoint, flags, _primary, _ping, _pong, _epoch, _link, ...slots] = line.split(' ');
+  const rows = lines.map((line) => line.split(' '));
+  const peers = rows.flatMap((row) => {
+    const [_id, endpoint, flags, _primary, _ping, _pong, _epoch, _link, ...slots] = row;
+    // After a restart with a new IP address, a node may still report its old one. Its peers know the new one.
+    if (flags.includes('myself')) return [];
     const isDown = /\b(?:fail|handshake|noaddr)\b/.test(flags);
-    return slots.length > 0 ? [] : [{ address: endpoint.split('@')[0], isDown }];
+    return { address: endpoint.split('@')[0], isDown, hasSlots: slots.length > 0 };
   });
+  return {
+    nodeIds: new Set(rows.map(([id]) => id)),
+    candidates: peers.filter(({ hasSlots }) => !hasSlots),
+    peers,
+    discoveryMs: 0,
+  };
 }
 
 /** Until a failover ends, Sentinel lists the former primary only as the master. */
-async function querySentinel(connection: Connection, name: string): Promise<Candidate[]> {
-  const [master, replicas] = await Promise.all([
+async function querySentinel(connection: Connection, name: string): Promise<View> {
+  const [master, replicas, peers] = await Promise.all([
     connection.call<string[]>(['SENTINEL', 'MASTER', name]),
     connection.call<string[][]>(['SENTINEL', 'REPLICAS', name]),
+    connection.call<string[][]>(['SENTINEL', 'SENTINELS', name]),
   ]);
-  return [master, ...replicas]
-    .map(recordOf)
-    .map(({ ip, port, flags }) => ({ address: `${ip}:${port}`, isDown: flags.includes('s_down') }));
+  const candidates = [master, ...replicas].map(candidateOf);
+  // This timer restarts with the Sentinel and with SENTINEL RESET, both of which may empty its lists.
+  const ageMs = Number(recordOf(master)['role-reported-time']);
+  return {
+    // Run IDs are unknown for up to 10 seconds after a reset.
+    nodeIds: new Set(candidates.flatMap(({ address, isDown }) => (isDown ? [] : address))),
+    candidates,
+    peers: peers.map(candidateOf),
+    discoveryMs: ageMs >= 0 ? Math.max(0, PEER_DISCOVERY_MS - ageMs) : 0,
+  };
+}
+
+function candidateOf(fields: string[]): Candidate {
+  const { ip, port, flags } = recordOf(fields);
+  return { address: `${ip}:${port}`, isDown: flags.includes('s_down') };
 }

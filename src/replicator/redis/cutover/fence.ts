@@ -21,7 +21,7 @@ import {
 
 const SHOWN_NODES = 8;
 const LIST_FORBIDDEN =
-  'Sentinel does not list the replicas, so some may stay writable; grant +sentinel|master +sentinel|replicas';
+  'Sentinel does not list the replicas, so some may stay writable; grant +sentinel|master +sentinel|replicas +sentinel|sentinels';
 
 /** The state of the source rules out a safe fence. */
 export class FenceRefusal extends Error {
@@ -215,7 +215,7 @@ function secondPrimary(address: string): FenceRefusal {
 function unfencedReplica(address: string, error: Error | undefined): FenceRefusal {
   return new FenceRefusal(
     'FenceIncomplete',
-    `replica ${address} cannot be fenced: repair it, or stop it permanently and remove it with CLUSTER FORGET or SENTINEL RESET (${error?.message ?? 'the source reports it as down'})`,
+    `replica ${address} cannot be fenced: repair it, or stop it permanently and run CLUSTER FORGET on every node or SENTINEL RESET on every Sentinel (${error?.message ?? 'the source reports it as down'})`,
   );
 }
 
