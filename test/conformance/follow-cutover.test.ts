@@ -228,9 +228,12 @@ test('the fence is incomplete if Sentinel does not list the replicas', async () 
   const fence = new Fence(config, 'shop');
   const set = (needsAll: boolean) =>
     fence.set(primaries.map(addressOf), addressOf(config), needsAll);
-  await expect(set(true)).rejects.toMatchObject({ code: 'FenceIncomplete' });
+  await expect(set(true)).rejects.toMatchObject({
+    code: 'FenceIncomplete',
+    message: expect.stringContaining('sentinel|replicas'),
+  });
   await set(false);
-  expect(fence.undo).toContain('+sentinel|replicas');
+  expect(fence.undo).toContain(`${addressOf(config)} did not list the replicas`);
   expect(await minReplicasOf(primaries[0])).toBe('1000000');
 });
 

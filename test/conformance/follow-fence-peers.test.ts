@@ -1,13 +1,18 @@
 /** Tests the fence on sources whose Sentinels or cluster nodes disagree about the replicas. */
+import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { Fence } from '#replicator/redis/cutover/fence.ts';
+import { discover } from '#replicator/redis/discovery.ts';
 import { run, startTestSource } from './following.ts';
 import { type SourceNode, startSentinel, type TestSource, untilReply } from './redis-sources.ts';
 
-function fenceAll({ config, primaries }: TestSource): Promise<void> {
+/** Returns the report of the fence. */
+async function setFence({ config, primaries }: TestSource, { needsAll = true } = {}) {
   const addresses = primaries.map(({ port }) => `${config.host}:${port}`);
-  return new Fence(config, 'shop').set(addresses, `${config.host}:${config.port}`, true);
+  const fence = new Fence(config, 'shop');
+  await fence.set(addresses, `${config.host}:${config.port}`, needsAll);
+  return fence.undo;
 }
 
 function refusalFor({ port }: SourceNode) {
@@ -18,12 +23,12 @@ function write(node: SourceNode): Promise<string> {
   return node.client.call('SET', 'bar', '1');
 }
 
-async function withTwoSentinels() {
-  const source = await startTestSource({ mode: 'sentinel', hasReplicas: true });
+async function withTwoSentinels({ hasReplicas = true } = {}) {
+  const source = await startTestSource({ mode: 'sentinel', hasReplicas });
   const contact = source.sentinel as SourceNode;
   const peer = await startSentinel({}, dirname(source.config.spool.dir), source.primaries[0]);
   onTestFinished(() => peer.stop());
-  await untilReply(peer, 'SENTINEL REPLICAS shop', /slave/);
+  if (hasReplicas) await untilReply(peer, 'SENTINEL REPLICAS shop', /slave/);
   await untilReply(contact, 'SENTINEL SENTINELS shop', /runid/);
   return { source, contact, peer };
 }
@@ -34,10 +39,10 @@ test('a stopped replica prevents the fence until every Sentinel has forgotten it
   await down.stop();
   await untilReply(primary, 'INFO', /connected_slaves:0/);
   await run(contact, 'SENTINEL RESET shop');
-  await expect(fenceAll(source)).rejects.toMatchObject(refusalFor(down));
+  await expect(setFence(source)).rejects.toMatchObject(refusalFor(down));
   expect(await write(primary)).toMatch(/^\+OK/);
   await run(peer, 'SENTINEL RESET shop');
-  await fenceAll(source);
+  await setFence(source);
   expect(await write(primary)).toMatch(/^-NOREPLICAS/);
 });
 
@@ -50,16 +55,53 @@ test('a stopped replica prevents the fence until every cluster node has forgotte
   await down.stop();
   await untilReply(contact, 'INFO', /connected_slaves:0/);
   await run(contact, `CLUSTER FORGET ${id}`);
-  await expect(fenceAll(source)).rejects.toMatchObject(refusalFor(down));
+  await expect(setFence(source)).rejects.toMatchObject(refusalFor(down));
   for (const node of others) await run(node, `CLUSTER FORGET ${id}`);
-  await fenceAll(source);
+  await setFence(source);
   expect(await write(contact)).toMatch(/^-NOREPLICAS/);
 });
 
-test('a stopped Sentinel does not prevent the fence', async () => {
-  const { source, peer } = await withTwoSentinels();
-  await peer.stop();
-  await fenceAll(source);
+test.each([
+  { fault: 'is stopped', apply: (peer: SourceNode) => peer.stop() },
+  {
+    fault: 'forbids the query',
+    apply: (peer: SourceNode) => run(peer, 'ACL SETUSER default -sentinel'),
+  },
+])(
+  'if a Sentinel $fault, a required fence is refused, and the default one names it',
+  async ({ apply }) => {
+    const { source, peer } = await withTwoSentinels();
+    await apply(peer);
+    await expect(setFence(source)).rejects.toMatchObject(refusalFor(peer));
+    expect(await write(source.primaries[0])).toMatch(/^\+OK/);
+    expect(await setFence(source, { needsAll: false })).toContain(`:${peer.port} did not list`);
+    expect(await write(source.primaries[0])).toMatch(/^-NOREPLICAS/);
+  },
+);
+
+test('Sentinels may use different addresses for the primary', async () => {
+  const { source, peer } = await withTwoSentinels({ hasReplicas: false });
+  const [primary] = source.primaries;
+  await run(
+    peer,
+    'SENTINEL CONFIG SET resolve-hostnames yes',
+    'SENTINEL CONFIG SET announce-hostnames yes',
+  );
+  // Unlike localhost, this name never resolves to an IPv6 address.
+  await run(peer, 'SENTINEL REMOVE shop', `SENTINEL MONITOR shop 127.1 ${primary.port} 1`);
+  await untilReply(peer, 'SENTINEL MASTER shop', /127\.1\r.*runid\r\n\$40/s);
+  expect(await setFence(source)).toMatch(/ on 127\.0\.0\.1:\d+$/);
+  expect(await write(primary)).toMatch(/^-NOREPLICAS/);
+});
+
+test('the Sentinel permissions in the manual suffice', async () => {
+  const { source, contact, peer } = await withTwoSentinels();
+  const page = await readFile('docs/how-to/migrate-from-redis.md', 'utf8');
+  const permissions = /On each Sentinel, the user needs `(.*?)`/.exec(page)?.[1];
+  for (const node of [contact, peer])
+    await run(node, `ACL SETUSER default -sentinel ${permissions}`);
+  expect((await discover(source.config)).contacts).toHaveLength(2);
+  await setFence(source);
   expect(await write(source.primaries[0])).toMatch(/^-NOREPLICAS/);
 });
 
@@ -70,7 +112,8 @@ test('another source that a former peer monitors under the same name stays writa
   await run(peer, 'ACL SETUSER default -publish');
   await run(peer, 'SENTINEL REMOVE shop', `SENTINEL MONITOR shop 127.0.0.1 ${other.port} 1`);
   await untilReply(peer, 'SENTINEL MASTER shop', /runid\r\n\$40/);
-  await fenceAll(source);
+  await expect(setFence(source)).rejects.toMatchObject(refusalFor(peer));
+  await setFence(source, { needsAll: false });
   expect(await write(source.primaries[0])).toMatch(/^-NOREPLICAS/);
   expect(await write(other)).toMatch(/^\+OK/);
 });

@@ -14,6 +14,10 @@ import {
   type PreflightTarget,
 } from './findings.ts';
 
+const NODE_PERMISSIONS = '+info +psync +replconf +command|info +cluster|slots +cluster|nodes';
+const SENTINEL_PERMISSIONS =
+  '+sentinel|get-master-addr-by-name +sentinel|sentinels +sentinel|master +sentinel|replicas';
+
 export async function preflight(
   source: RedisSourceConfig,
   target: PreflightTarget,
@@ -31,12 +35,11 @@ export async function preflight(
   } catch (error) {
     const { message } = error as Error;
     const isLogin = error instanceof ReplyError && error.command === 'AUTH';
+    const onSentinel =
+      source.sentinel === null ? '' : `, and on each Sentinel ${SENTINEL_PERMISSIONS}`;
     const [code, fix] =
       isLogin || hasCode(error, 'NOAUTH', 'NOPERM')
-        ? [
-            'SourceDenied',
-            'check the login, which needs +info +psync +replconf +command|info +cluster|slots +cluster|nodes',
-          ]
+        ? ['SourceDenied', `check the login, which needs ${NODE_PERMISSIONS}${onSentinel}`]
         : ['SourceUnreachable', 'check the host, port and TLS settings in spec.follow.redis'];
     return [{ severity: 'error', code, message: `${message}; ${fix}` }];
   }

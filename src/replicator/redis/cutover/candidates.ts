@@ -5,18 +5,24 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Connection, recordOf } from '#clients/redis/connection.ts';
 import { withConnection } from '#clients/redis/endpoint.ts';
-import { orNull } from '#clients/redis/errors.ts';
+import { ReplyError } from '#clients/redis/errors.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
 import { type ConnectOptions, endpointOf } from '#replicator/redis/endpoint.ts';
 
-/** Short, because the source may already be fenced while a check waits for an unreachable peer. */
-const PEER_TIMEOUT_MS = 2000;
 /** Sentinels announce themselves every 2 seconds. */
 const PEER_DISCOVERY_MS = 4000;
+export const REPORTED_DOWN = 'the source reports it as down';
 
 export interface Candidate {
   readonly address: string;
   readonly isDown: boolean;
+}
+
+export interface Listing {
+  /** An address appears once for each view that contains it. */
+  readonly candidates: readonly Candidate[];
+  /** The reason for each missing view, by the address of its Sentinel or cluster node. */
+  readonly missingViews: ReadonlyMap<string, string>;
 }
 
 /** The source as one Sentinel or cluster node knows it. */
@@ -31,29 +37,48 @@ interface View {
 }
 
 /**
- * A standalone server has no such list, so its result is empty. The result is null if Sentinel refuses the query.
- * An address appears once for each view that contains it.
+ * A standalone server has no such list, so its result is empty.
  *
  * @param contact the address of a Sentinel or of any node
  */
 export async function failoverCandidates(
   config: RedisSourceConfig,
   contact: string,
-): Promise<Candidate[] | null> {
-  const own = await orNull(completeViewAt(config, contact));
-  if (own === null) return config.sentinel === null ? [] : null;
-  const queries = own.peers
-    .filter(({ isDown }) => !isDown)
-    .map(({ address }) =>
-      viewAt(config, address, { signal: AbortSignal.timeout(PEER_TIMEOUT_MS) }).catch(() => []),
-    );
-  // The address of a peer may belong to another source by now.
-  const others = (await Promise.all(queries))
-    .flat()
-    .filter(({ nodeIds }) => !nodeIds.isDisjointFrom(own.nodeIds));
-  const candidates = [own, ...others].flatMap((view) => view.candidates);
-  // A replicator announces no port.
-  return candidates.filter(({ address }) => !address.endsWith(':0'));
+  peerTimeoutMs: number,
+): Promise<Listing> {
+  const missingViews = new Map<string, string>();
+  const own = await completeViewAt(config, contact).catch((error: Error) => {
+    if (!(error instanceof ReplyError)) throw error;
+    if (config.sentinel !== null) missingViews.set(contact, error.message);
+    return null;
+  });
+  if (own === null) return { candidates: [], missingViews };
+  const queries = own.peers.filter(hasPort).map((peer) =>
+    candidatesOfPeer(config, peer, own, peerTimeoutMs).catch((error: Error) => {
+      missingViews.set(peer.address, error.message);
+      return [];
+    }),
+  );
+  const candidates = [own.candidates, ...(await Promise.all(queries))].flat().filter(hasPort);
+  return { candidates, missingViews };
+}
+
+/** A replicator announces no port. */
+function hasPort({ address }: Candidate): boolean {
+  return !address.endsWith(':0');
+}
+
+/** The address of a peer may belong to another source by now, whose nodes must not be fenced. */
+async function candidatesOfPeer(
+  config: RedisSourceConfig,
+  { address, isDown }: Candidate,
+  own: View,
+  timeoutMs: number,
+): Promise<readonly Candidate[]> {
+  if (isDown) throw new Error(REPORTED_DOWN);
+  const view = await viewAt(config, address, { signal: AbortSignal.timeout(timeoutMs) });
+  if (view.nodeIds.isDisjointFrom(own.nodeIds)) throw new Error('it lists only other servers');
+  return view.candidates;
 }
 
 async function completeViewAt(config: RedisSourceConfig, address: string): Promise<View> {
@@ -102,11 +127,13 @@ async function querySentinel(connection: Connection, name: string): Promise<View
     connection.call<string[][]>(['SENTINEL', 'SENTINELS', name]),
   ]);
   const candidates = [master, ...replicas].map(candidateOf);
+  // Sentinels may use different addresses for a node, and know no run IDs for up to 10 seconds after a reset.
+  const addresses = candidates.flatMap(({ address, isDown }) => (isDown ? [] : address));
+  const runIds = [master, ...replicas].flatMap((fields) => recordOf(fields)['runid'] || []);
   // This timer restarts with the Sentinel and with SENTINEL RESET, both of which may empty its lists.
   const ageMs = Number(recordOf(master)['role-reported-time']);
   return {
-    // Run IDs are unknown for up to 10 seconds after a reset.
-    nodeIds: new Set(candidates.flatMap(({ address, isDown }) => (isDown ? [] : address))),
+    nodeIds: new Set([...addresses, ...runIds]),
     candidates,
     peers: peers.map(candidateOf),
     discoveryMs: ageMs >= 0 ? Math.max(0, PEER_DISCOVERY_MS - ageMs) : 0,

@@ -8,7 +8,7 @@ import { Sequence } from '#service/concurrency/concurrency.ts';
 import { Spool } from '#replicator/spool/spool.ts';
 import type { SourceFence } from '#replicator/target/source.ts';
 import { withNode } from '#replicator/redis/endpoint.ts';
-import { failoverCandidates } from './candidates.ts';
+import { failoverCandidates, REPORTED_DOWN } from './candidates.ts';
 import {
   type FencedNode,
   fenceNode,
@@ -20,8 +20,10 @@ import {
 } from './node-fence.ts';
 
 const SHOWN_NODES = 8;
-const LIST_FORBIDDEN =
-  'Sentinel does not list the replicas, so some may stay writable; grant +sentinel|master +sentinel|replicas +sentinel|sentinels';
+/** An optional view gets less time, because an unreachable peer delays every check. */
+const VIEW_TIMEOUT_MS = { required: 5000, optional: 2000 };
+const REPAIR_OR_REMOVE =
+  'repair it, or stop it permanently and run CLUSTER FORGET on every node or SENTINEL RESET on every Sentinel';
 
 /** The state of the source rules out a safe fence. */
 export class FenceRefusal extends Error {
@@ -45,7 +47,8 @@ export class Fence implements SourceFence {
   readonly #stores = new Sequence();
   #nodes: FencedNodes = {};
   #unfencedReplicas: readonly string[] = [];
-  #isListForbidden = false;
+  /** The Sentinels or cluster nodes that may know further replicas. */
+  #missingViews: readonly string[] = [];
   #pendingSets = 0;
   #isRemoved = false;
   #setting: { readonly key: string; readonly result: Promise<void> } | null = null;
@@ -71,7 +74,7 @@ export class Fence implements SourceFence {
     const steps = [...groups].map(([commands, nodes]) => `run ${commands} on ${list(nodes)}`);
     if (this.#unfencedReplicas.length > 0)
       steps.push(`these replicas could not be fenced: ${list(this.#unfencedReplicas)}`);
-    if (this.#isListForbidden) steps.push(LIST_FORBIDDEN);
+    if (this.#missingViews.length > 0) steps.push(notListed(this.#missingViews));
     return steps.join('; ');
   }
 
@@ -124,11 +127,16 @@ export class Fence implements SourceFence {
     contact: string,
     needsAll: boolean,
   ): Promise<void> {
-    const listed = await failoverCandidates(this.#config, contact);
-    if (listed === null && needsAll) throw new FenceRefusal('FenceIncomplete', LIST_FORBIDDEN);
+    const timeoutMs = VIEW_TIMEOUT_MS[needsAll ? 'required' : 'optional'];
+    const { candidates: listed, missingViews } = await failoverCandidates(
+      this.#config,
+      contact,
+      timeoutMs,
+    );
+    if (needsAll) for (const [address, reason] of missingViews) throw missingView(address, reason);
     const states = [...primaries.values()];
     const candidates = [
-      ...(listed ?? []).filter(({ address }) => !primaries.has(address)),
+      ...listed.filter(({ address }) => !primaries.has(address)),
       ...states.flatMap(({ replicas }) => replicas.map((address) => ({ address, isDown: false }))),
     ];
     // The address of a failed node may belong to another server by now.
@@ -136,11 +144,13 @@ export class Fence implements SourceFence {
     // An unreachable replica delays only the first check, and the report names it.
     if (!needsAll) for (const address of this.#unfencedReplicas) tried.delete(address);
     const errors = await this.#onEach([...tried], async (connection, address) => {
+      // A primary may be listed under a second address.
+      const { runId } = await stateOf(connection);
+      if (runId !== '' && states.some((state) => state.runId === runId)) return;
       await this.#setOn(connection, address, spool);
       // A cluster may have primaries without slots.
       if (this.#config.sentinel === null) return;
-      const { isPrimary, runId } = await stateOf(connection);
-      if (isPrimary && runId !== states[0].runId) throw secondPrimary(address);
+      if ((await stateOf(connection)).isPrimary) throw secondPrimary(address);
     });
     for (const error of errors.values()) if (error instanceof FenceRefusal) throw error;
     const unfenced = [...new Set(candidates.map(({ address }) => address))]
@@ -149,7 +159,7 @@ export class Fence implements SourceFence {
     if (needsAll && unfenced.length > 0)
       throw unfencedReplica(unfenced[0], errors.get(unfenced[0]));
     this.#unfencedReplicas = unfenced;
-    this.#isListForbidden = listed === null;
+    this.#missingViews = [...missingViews.keys()].filter((one) => !unfenced.includes(one)).sort();
   }
 
   #setOn(connection: Connection, address: string, spool: Spool): Promise<void> {
@@ -161,7 +171,7 @@ export class Fence implements SourceFence {
 
   async #remove(spool: Spool): Promise<void> {
     this.#unfencedReplicas = [];
-    this.#isListForbidden = false;
+    this.#missingViews = [];
     await this.#onEach(Object.keys(this.#nodes), (connection, address) =>
       unfenceNode(connection, this.#nodes[address], (node) => this.#put(spool, address, node)),
     );
@@ -215,8 +225,19 @@ function secondPrimary(address: string): FenceRefusal {
 function unfencedReplica(address: string, error: Error | undefined): FenceRefusal {
   return new FenceRefusal(
     'FenceIncomplete',
-    `replica ${address} cannot be fenced: repair it, or stop it permanently and run CLUSTER FORGET on every node or SENTINEL RESET on every Sentinel (${error?.message ?? 'the source reports it as down'})`,
+    `replica ${address} cannot be fenced: ${REPAIR_OR_REMOVE} (${error?.message ?? REPORTED_DOWN})`,
   );
+}
+
+function missingView(address: string, reason: string): FenceRefusal {
+  return new FenceRefusal(
+    'FenceIncomplete',
+    `${notListed([address])}: ${REPAIR_OR_REMOVE} (${reason})`,
+  );
+}
+
+function notListed(addresses: readonly string[]): string {
+  return `${list(addresses)} did not list the replicas, so some may stay writable`;
 }
 
 function list(nodes: readonly string[]): string {
