@@ -133,7 +133,11 @@ export class Fence implements SourceFence {
       contact,
       timeoutMs,
     );
-    if (needsAll) for (const [address, reason] of missingViews) throw missingView(address, reason);
+    if (needsAll && missingViews.size > 0) {
+      const [[address, reason]] = missingViews;
+      const isReplica = listed.some((node) => node.address === address);
+      throw isReplica ? unfencedReplica(address, reason) : missingView(address, reason);
+    }
     const states = [...primaries.values()];
     const candidates = [
       ...listed.filter(({ address }) => !primaries.has(address)),
@@ -157,7 +161,7 @@ export class Fence implements SourceFence {
       .filter((address) => !tried.has(address) || errors.has(address))
       .sort();
     if (needsAll && unfenced.length > 0)
-      throw unfencedReplica(unfenced[0], errors.get(unfenced[0]));
+      throw unfencedReplica(unfenced[0], errors.get(unfenced[0])?.message ?? REPORTED_DOWN);
     this.#unfencedReplicas = unfenced;
     this.#missingViews = [...missingViews.keys()].filter((one) => !unfenced.includes(one)).sort();
   }
@@ -222,10 +226,10 @@ function secondPrimary(address: string): FenceRefusal {
   );
 }
 
-function unfencedReplica(address: string, error: Error | undefined): FenceRefusal {
+function unfencedReplica(address: string, reason: string): FenceRefusal {
   return new FenceRefusal(
     'FenceIncomplete',
-    `replica ${address} cannot be fenced: ${REPAIR_OR_REMOVE} (${error?.message ?? REPORTED_DOWN})`,
+    `replica ${address} cannot be fenced: ${REPAIR_OR_REMOVE} (${reason})`,
   );
 }
 
