@@ -106,6 +106,36 @@ for (const oracle of ORACLES) {
   }
 }
 
+test.each(ORACLES)('an empty filter does not count as an omitted one, as on %s', async (oracle) => {
+  const redis = await connect(oracle);
+  const engine = new Engine();
+  const data = [
+    'HSET h f v',
+    'SADD s m',
+    'ZADD z 1 m',
+    'XADD x 1 f v',
+    'XGROUP CREATE x g 0',
+    'XREADGROUP GROUP g c STREAMS x >',
+  ];
+  const filters = [
+    'SCAN 0 COUNT 1000 TYPE',
+    'SCAN 0 COUNT 1000 MATCH',
+    'KEYS',
+    'HSCAN h 0 MATCH',
+    'SSCAN s 0 MATCH',
+    'ZSCAN z 0 MATCH',
+    'XPENDING x g - + 10',
+  ];
+  const lines = [
+    ...data.map((text) => text.split(' ')),
+    ...filters.map((text) => [...text.split(' '), '']),
+  ];
+  await compareReplies({ oracle, seed: 0 }, redis, lines, (line) =>
+    engine.feed(fromLatin1(request(line))),
+  );
+  redis.close();
+});
+
 /** Runs a full scan and returns its sorted elements. `step` returns the reply for a cursor. */
 async function scanAll(step: (cursor: string) => Promise<string> | string): Promise<string[]> {
   const found: string[] = [];

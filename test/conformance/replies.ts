@@ -38,7 +38,9 @@ export async function compareReplies(
     if (isKnownDifference(context.oracle, line, ours[i], theirs[i])) continue;
     const seen = { ...context, before: lines.slice(Math.max(0, i - 3), i), line: sent[i] };
     const reply = expected[i] ?? ours[i];
-    expect({ ...seen, reply: normalize(sent[i], reply) }).toEqual({
+    // The diff omits the fields that are equal.
+    const command = JSON.stringify(line).slice(0, 200);
+    expect({ ...seen, reply: normalize(sent[i], reply) }, `the reply to ${command}`).toEqual({
       ...seen,
       reply: normalize(sent[i], theirs[i]),
     });

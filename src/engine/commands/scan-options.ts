@@ -18,8 +18,8 @@ export interface ScanOptions {
   count: number;
   /** The argument index of the pattern, or 0 if everything matches. */
   patternAt: number;
-  /** The type name in lowercase, or '' for all types. */
-  type: string;
+  /** The type name in lowercase, or null for all types. */
+  type: string | null;
   /** NOVALUES or NOSCORES was given. */
   namesOnly: boolean;
   /** The only slot to scan, or null for all. */
@@ -54,7 +54,7 @@ export function readScanOptions(
   const options: ScanOptions = {
     count: DEFAULT_COUNT,
     patternAt: 0,
-    type: '',
+    type: null,
     namesOnly: false,
     slot: null,
   };
@@ -105,7 +105,7 @@ export function isWanted(
   end: number,
   type: string,
 ): boolean {
-  if (wanted !== '' && type.toLowerCase() !== wanted) return false;
+  if (wanted !== null && type.toLowerCase() !== wanted) return false;
   return (
     patternAt === 0 ||
     globMatches(args.bytes, args.start(patternAt), args.end(patternAt), bytes, start, end)
