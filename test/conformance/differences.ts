@@ -192,13 +192,6 @@ const DIFFERENCES: readonly Difference[] = [
       /,count,/i.test(line.join(',')) &&
       Array.from(ours).sort().join('') === Array.from(theirs).sort().join(''),
   })),
-  ...ORACLE_NAMES.map((oracle) => ({
-    oracle,
-    why: 'COUNT also picks arbitrarily among ties: in seed 6123, twelve members have the same position',
-    applies: (line: Line) =>
-      line.join(' ') ===
-      'GEORADIUS_RO {t}f -122.00194708448835 36.99603220554534 66848.68084266782 mi asc COUNT 1',
-  })),
 ];
 
 /** Returns whether the difference between Holdfast's reply and the reference server's is listed above. */

@@ -1,6 +1,6 @@
 /**
  * Sends the same generated commands to real servers and to an in-process Holdfast engine, and compares each reply. Only
- * the differences in `compare.ts` and `differences.ts` are allowed.
+ * the differences in `compare.ts`, `differences.ts` and `geo-ties.ts` are allowed.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';

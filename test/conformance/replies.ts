@@ -3,6 +3,7 @@ import { expect } from 'vitest';
 import { isUnfinishedScan, normalize, REPLAYS, timesAgree } from './compare.ts';
 import { isKnownDifference, storesDifference } from './differences.ts';
 import type { Line } from './draw.ts';
+import { differOnlyInTies, mayStoreTie, type Ties, tiesOf } from './geo-ties.ts';
 import type { OracleName } from './oracles.ts';
 import type { RedisConnection } from './redis-server.ts';
 import { parseReply } from './reply-parser.ts';
@@ -20,11 +21,16 @@ export async function compareReplies(
   commands: readonly Line[],
   run: (line: Line) => string,
 ): Promise<void> {
-  const lines = commands.filter((line) => !storesDifference(context.oracle, line));
+  const lines: Line[] = [];
+  const ties: Ties[] = [];
   const ours: string[] = [];
   const sent: Line[] = [];
   const expected: (string | null)[] = [];
-  for (const line of lines) {
+  for (const line of commands) {
+    const tied = tiesOf(line, run);
+    if (storesDifference(context.oracle, line) || mayStoreTie(line, tied)) continue;
+    lines.push(line);
+    ties.push(tied);
     const reply = run(line);
     ours.push(reply);
     const replay = REPLAYS.get(line[0].toUpperCase())?.(line, parseReply(reply)) ?? null;
@@ -35,6 +41,7 @@ export async function compareReplies(
   for (const [i, line] of lines.entries()) {
     if (timesAgree(line, ours[i], theirs[i])) continue;
     if (isUnfinishedScan(line, ours[i]) || isUnfinishedScan(line, theirs[i])) continue;
+    if (differOnlyInTies(ours[i], theirs[i], ties[i])) continue;
     if (isKnownDifference(context.oracle, line, ours[i], theirs[i])) continue;
     const seen = { ...context, before: lines.slice(Math.max(0, i - 3), i), line: sent[i] };
     const reply = expected[i] ?? ours[i];
