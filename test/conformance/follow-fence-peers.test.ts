@@ -61,6 +61,14 @@ test('a stopped replica prevents the fence until every cluster node has forgotte
   expect(await write(contact)).toMatch(/^-NOREPLICAS/);
 });
 
+test('a cluster node that forbids the query does not count as a standalone server', async () => {
+  const source = await startTestSource({ mode: 'cluster' });
+  const [contact] = source.primaries;
+  await run(contact, 'ACL SETUSER default -cluster|nodes');
+  await expect(setFence(source)).rejects.toMatchObject(refusalFor(contact));
+  expect(await write(contact)).toMatch(/^\+OK/);
+});
+
 test.each([
   { fault: 'is stopped', apply: (peer: SourceNode) => peer.stop() },
   {

@@ -6,8 +6,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { type Connection, recordOf } from '#clients/redis/connection.ts';
 import { withConnection } from '#clients/redis/endpoint.ts';
 import { ReplyError } from '#clients/redis/errors.ts';
+import { Info } from '#clients/redis/info.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
-import { type ConnectOptions, endpointOf } from '#replicator/redis/endpoint.ts';
+import { type ConnectOptions, endpointOf, withNode } from '#replicator/redis/endpoint.ts';
 
 /** Sentinels announce themselves every 2 seconds. */
 const PEER_DISCOVERY_MS = 4000;
@@ -47,9 +48,10 @@ export async function failoverCandidates(
   peerTimeoutMs: number,
 ): Promise<Listing> {
   const missingViews = new Map<string, string>();
-  const own = await completeViewAt(config, contact).catch((error: Error) => {
+  const own = await completeViewAt(config, contact).catch(async (error: Error) => {
     if (!(error instanceof ReplyError)) throw error;
-    if (config.sentinel !== null) missingViews.set(contact, error.message);
+    if (config.sentinel !== null || (await isClusterNode(config, contact)))
+      missingViews.set(contact, error.message);
     return null;
   });
   if (own === null) return { candidates: [], missingViews };
@@ -61,6 +63,13 @@ export async function failoverCandidates(
   );
   const candidates = [own.candidates, ...(await Promise.all(queries))].flat().filter(hasPort);
   return { candidates, missingViews };
+}
+
+async function isClusterNode(config: RedisSourceConfig, address: string): Promise<boolean> {
+  const info = await withNode(config, address, (connection) =>
+    connection.call(['INFO', 'cluster']),
+  );
+  return new Info(info).number('cluster_enabled') === 1;
 }
 
 /** A replicator announces no port. */
