@@ -13,8 +13,8 @@ import { existingMembers, readShardRecords } from './records.ts';
 export interface MemberList extends ShardsDecision {
   /** Includes members that are being removed. */
   readonly members: readonly Member[];
-  /** Shards that were formed and have not been removed. */
-  readonly formed: ReadonlySet<string>;
+  /** Shards that have been removed. */
+  readonly retired: ReadonlySet<string>;
 }
 
 export interface ObservedMembers extends Pick<ObservedShape, 'going' | 'blocker'> {
@@ -53,6 +53,6 @@ export function memberListFor(
     shards,
     refusal,
     members: withLeaving(wanted, existing),
-    formed: new Set(records.formed.map(({ shard }) => shard)),
+    retired: new Set(records.retired.map(({ shard }) => shard)),
   };
 }

@@ -43,7 +43,7 @@ import type { Following } from './following/following.ts';
 import { type MemberList, memberListFor } from './member-list.ts';
 import { LOOPBACK } from './ports.ts';
 import type { LocalMember } from './processes.ts';
-import { markShard, readRecord } from './records.ts';
+import { markShard, readRecord, wasFormed } from './records.ts';
 import { describeLoss, Recovery } from './recovery.ts';
 import { Resharding, type ReshardingEvent } from './resharding.ts';
 import type { LiveState } from './state.ts';
@@ -184,9 +184,10 @@ export class Reconciler {
       return { ...member, status, host: LOOPBACK, peerPort };
     });
     const shards = this.#view(memberList.shards, members);
-    const departed = departedMembers(memberList.members, shards, (shard) =>
-      memberList.formed.has(shard),
-    );
+    const departed = departedMembers(memberList.members, shards, {
+      isRetired: (shard) => memberList.retired.has(shard),
+      isEmpty: ({ name }) => !wasFormed(files, name),
+    });
     const { refusal } = memberList;
     const isFinal = refusal?.reason === 'DataTooLarge' || blocker !== '';
     return {

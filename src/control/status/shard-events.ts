@@ -69,7 +69,9 @@ export function reshardingEvents(
     return { type: 'Normal', reason, action: 'Reshard', note };
   };
   const names = new Set(shards.map(({ name }) => name));
-  const gone = (before?.shards ?? []).filter(({ name }) => !names.has(name));
+  const gone = (before?.shards ?? []).filter(
+    ({ name, slots }) => !names.has(name) && slots.length === 0,
+  );
   const [was, is] = [before?.pendingUpdates?.resharding, pendingUpdates?.resharding];
   return [
     ...gone.map(({ name }) => event('ShardRemoved', `shard ${name} is empty and was removed`)),

@@ -119,20 +119,30 @@ export function isReshaping({ record, members, newcomers }: ShardView): boolean 
 }
 
 /**
- * Returns the members that have left their shard, and those whose shard was removed or never formed.
- *
- * @param isFormed true for a formed shard, even while it is being removed, and false afterward.
+ * Returns the members that have left their shard, those of removed shards, and unwanted ones that never joined. A
+ * missing bootstrap record does not show that a member never joined, because the record may have been deleted.
  */
 export function departedMembers(
   memberList: readonly Member[],
   shards: readonly ShardView[],
-  isFormed: (shard: string) => boolean,
+  evidence: {
+    readonly isRetired: (shard: string) => boolean;
+    /** True if the member reports an empty volume, or never had one. */
+    readonly isEmpty: (member: Member) => boolean;
+  },
 ): readonly Member[] {
-  const names = new Set(shards.map((shard) => shard.name));
-  const departed = new Set(shards.flatMap((shard) => shard.departed));
+  const formed = shards.filter(({ record }) => record !== undefined);
+  const departed = new Map(formed.map((shard) => [shard.name, shard.departed]));
   return memberList.filter(
-    ({ name, shard }) => departed.has(name) || (!names.has(shard) && !isFormed(shard)),
+    (member) =>
+      departed.get(member.shard)?.includes(member.name) ??
+      (member.leaving === true && (evidence.isRetired(member.shard) || evidence.isEmpty(member))),
   );
+}
+
+/** True if the member reports that its volume has never belonged to a shard. */
+export function reportsEmptyVolume(status: MemberStatus | null | undefined): boolean {
+  return status?.formed === false && !status.disk.everFormed;
 }
 
 /** A member that supports slot migration reports the slots in its log, and an empty list may be correct. */

@@ -21,7 +21,7 @@ import { followingPause } from '#control/topology/following/inputs.ts';
 import type { Member } from '#control/topology/members.ts';
 import { planResharding } from '#control/topology/resharding.ts';
 import type { Resharding } from '#control/topology/resharding.ts';
-import { departedMembers } from '#control/topology/shard.ts';
+import { departedMembers, reportsEmptyVolume } from '#control/topology/shard.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import { type SlotOwnership, slotOwnership } from '#control/status/facts.ts';
 import { accept } from './accept.ts';
@@ -39,6 +39,7 @@ import type { ObservedMember, Observed } from './observed.ts';
 import { storedAssignment } from './resharding/slot-assignment.ts';
 import { viewShards } from './shard-views.ts';
 import { allClaimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
+import { mayHoldData } from './storage/unbound-claims.ts';
 
 export interface ClusterView extends SlotOwnership {
   readonly observed: Observed;
@@ -115,7 +116,10 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   });
   const departed = spec.suspend
     ? []
-    : departedMembers(memberList, shards, (shard) => observed.records.has(shard));
+    : departedMembers(memberList, shards, {
+        isRetired: (shard) => observed.retired.has(shard),
+        isEmpty: (member) => isEmpty(observed, member, claimOfMember(member)),
+      });
   const members = [...new Set(memberList).difference(new Set(departed))];
   const external = externalAccess(observed, members);
   const follow = observed.previous?.follow;
@@ -145,6 +149,11 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
     logStorageSize: logStorageSize(spec),
     external,
   };
+}
+
+function isEmpty({ members }: Observed, { name }: Member, claim: KubeObject | undefined): boolean {
+  const status = members.get(name)?.status ?? null;
+  return status === null ? claim === undefined || !mayHoldData(claim) : reportsEmptyVolume(status);
 }
 
 /** @param pause a message that explains why slot migration is paused; '' if it is not */

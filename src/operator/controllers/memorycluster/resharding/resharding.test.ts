@@ -506,3 +506,21 @@ test('an added shard starts empty, even if the cluster was restored from a backu
   }
   expect(cluster.sizes()).toEqual({ '0001': 5462, '0002': 5461, '0003': 5461 });
 });
+
+test('a shard whose bootstrap record was deleted keeps its members', () => {
+  const cluster = new Cluster(2);
+  for (const count of [1, 2]) {
+    cluster.desiredShards(count);
+    cluster.settle();
+  }
+  expect(Object.keys(cluster.sizes())).toEqual(['0001', '0003']);
+  const live = new Map([...cluster.observed.live].filter(([, { kind }]) => kind !== 'ConfigMap'));
+  const { actions, events } = plan(
+    { ...cluster.observed, live, records: new Map(), retired: new Map() },
+    NOW,
+  );
+  expect(actions.filter(({ type }) => ['remove-member', 'mark-retired'].includes(type))).toEqual(
+    [],
+  );
+  expect(events.map(({ reason }) => reason)).not.toContain('ShardRemoved');
+});
