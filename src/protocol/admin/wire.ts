@@ -91,6 +91,11 @@ export interface MemberStatus {
   readonly external?: ExternalStatus;
   /** RFC 3339; '' without TLS. */
   readonly certificates?: { readonly clientNotAfter: string; readonly peerNotAfter: string };
+  /**
+   * The fingerprints of the encryption keys that the member needs to start from its files; empty without encryption.
+   * Earlier versions omit this field.
+   */
+  readonly neededKeys?: readonly string[];
   /** The initial snapshot that an unformed member holds for its shard. */
   readonly seed?: HeldInitialSnapshot | null;
   /** Slot migrations from or to this shard, as its primary reports them. Versions without slot migration omit it. */
