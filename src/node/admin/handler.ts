@@ -25,6 +25,7 @@ import type { DemoteRequest, PromoteRequest, StopRequest } from '#storage/follow
 type Occasional =
   | 'hasTokenTrust'
   | 'hasFeed'
+  | 'neededKeys'
   | 'addressUnit'
   | 'isStopping'
   | 'following'
