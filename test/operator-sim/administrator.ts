@@ -1,0 +1,109 @@
+/** Holds the administrator's manifests: creates the cluster, applies it again, and reverts all mistakes. */
+import { ApiError } from '#kube/errors.ts';
+import { fieldAt, type KubeObject, stringAt } from '#kube/object.ts';
+import { OLD_IMAGE } from './database/member.ts';
+import { FOLLOWED } from './database/shard.ts';
+import { CLASSES, conditionOf } from './kubernetes/pods.ts';
+import { isDeleted, merged } from './kubernetes/store.ts';
+import { chance, pick, randomHex } from './platform/platform.ts';
+import { KEY_SECRET, lacksKey } from './truth.ts';
+import { CLUSTER, type World } from './world.ts';
+
+const BACKUPS = { s3: { bucket: 'backups' } };
+const MANIFEST = 'old/id/backup/manifest.json';
+
+export class Administrator {
+  /** The digest of the data with which the cluster must begin. */
+  readonly seed = pick([undefined, undefined, undefined, undefined, MANIFEST, FOLLOWED]);
+  /** The last spec that was no mistake. */
+  good: Record<string, unknown>;
+  /** The spec that was applied last. */
+  applied: object;
+  /** Every key that was ever in the Secret, newest first. */
+  readonly keys: string[] = [];
+  readonly #world: World;
+
+  constructor(world: World) {
+    this.#world = world;
+    this.good = {
+      numShards: pick([1, 1, 2]),
+      numReplicasPerShard: pick([0, 1, 1, 2]),
+      deletionProtection: chance(0.25),
+      backups: BACKUPS,
+      storage: {
+        reclaimPolicy: pick(['Retain', 'Delete']),
+        ...(chance(0.3) && { storageClassName: pick(CLASSES) }),
+        ...(chance(0.4) && { encryption: { secretName: KEY_SECRET } }),
+      },
+      ...(chance(0.1) && { image: OLD_IMAGE }),
+      ...(chance(0.1) && { pointInTimeRecovery: { retentionDays: 1 } }),
+      ...(this.seed === MANIFEST && { restoreFrom: { backups: BACKUPS, manifest: MANIFEST } }),
+      ...(this.seed === FOLLOWED && { follow: { archive: { clusterName: 'source' } } }),
+    };
+    this.applied = this.good;
+    world.log(`create ${JSON.stringify(this.good)}`);
+    this.addKey(false);
+    this.apply(this.good);
+  }
+
+  /** Returns false if the API server rejects the spec. */
+  apply(spec: object): boolean {
+    const { store, cluster } = this.#world;
+    try {
+      if (cluster === undefined)
+        store.create({ kind: 'MemoryCluster', metadata: { name: CLUSTER }, spec });
+      else store.put({ ...cluster, spec });
+    } catch (error) {
+      if (error instanceof ApiError) return false;
+      throw error;
+    }
+    this.applied = spec;
+    const encryption = fieldAt(spec, 'storage', 'encryption');
+    if (encryption !== undefined) this.good = merged(this.good, { storage: { encryption } });
+    return true;
+  }
+
+  addKey(keepsOthers: boolean): void {
+    this.keys.unshift(`key${this.keys.length} ${randomHex(64)}`);
+    this.#storeKeys(keepsOthers ? this.keys : this.keys.slice(0, 1));
+  }
+
+  #storeKeys(keys: readonly string[]): void {
+    const secret: KubeObject = {
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: { name: KEY_SECRET },
+      data: { key: btoa(keys.join('\n')) },
+    };
+    this.#world.store.apply(secret, 'kubectl');
+  }
+
+  /** Applies the good manifests, and follows the advice in the status. */
+  repair(): void {
+    const world = this.#world;
+    const { store, kubelet, cluster } = world;
+    if (
+      !store.get('Secret', KEY_SECRET) ||
+      [...kubelet.disks.values()].some((disk) => lacksKey(world, disk))
+    )
+      this.#storeKeys(this.keys);
+    const { message = '' } = conditionOf(cluster, 'Stalled') ?? {};
+    const [, adoptClusterId] = /adoptClusterId to ([-\w]+)/.exec(message) ?? [];
+    if (adoptClusterId !== undefined)
+      this.good = merged(this.good, { storage: { adoptClusterId } });
+    // No operator could recognize an object that has lost its owner, its labels and its field managers.
+    for (const [, kind, name] of message.matchAll(/(\w+) (\S+) exists and does not belong/g)) {
+      const taken = store.get(kind, name);
+      const { labels, managedFields } = taken?.metadata ?? {};
+      if (
+        taken &&
+        !labels?.['holdfast.dev/cluster'] &&
+        !managedFields &&
+        stringAt(taken, 'spec', 'volumeName') === ''
+      )
+        store.delete(taken, 'Orphan');
+    }
+    if (cluster === undefined || !isDeleted(cluster)) this.apply(this.good);
+    else this.apply(merged(this.applied, { finalSnapshotName: null }));
+  }
+}

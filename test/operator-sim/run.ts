@@ -1,0 +1,91 @@
+/** Runs one seed: creates a cluster, injects overlapping faults, reverts them, and waits for a quiet, whole cluster. */
+import { Prng } from '#base/prng.ts';
+import { listAt, stringAt } from '#kube/object.ts';
+import { Administrator } from './administrator.ts';
+import { difference } from './convergence.ts';
+import { Faults } from './faults.ts';
+import { conditionOf } from './kubernetes/pods.ts';
+import { CLAIM, isDeleted } from './kubernetes/store.ts';
+import { chance, platform } from './platform/platform.ts';
+import { RETIRED, Rules } from './rules.ts';
+import { diskOf } from './truth.ts';
+import { World } from './world.ts';
+
+const IDLE_MS = 80_000;
+/** Longer than the operator's longest retry delay and a CA rotation's overlap. */
+const PATIENCE_MS = 900_000;
+
+export async function runSeed(seed: number): Promise<World> {
+  Object.assign(platform, { elapsedMs: 0, random: new Prng(seed) });
+  const world = new World();
+  const administrator = new Administrator(world);
+  const rules = new Rules(world, administrator.seed);
+  const faults = new Faults(world, administrator, rules);
+  const wait = async (most: number) => {
+    for (let ticks = platform.random.below(most + 1); ticks > 0; ticks--) await world.tick();
+  };
+  if (chance(0.15)) await wait(8);
+  else await world.settle(IDLE_MS, () => conditionOf(world.cluster, 'Ready')?.status === 'True');
+  for (let left = 2 + platform.random.below(6); left > 0 && world.violations.size === 0; left--) {
+    faults.inject();
+    if (chance(0.7)) await wait(chance(0.5) ? 1 : 6);
+    else if ((await world.settle(IDLE_MS)) && world.violations.size === 0) rules.checkIdle();
+  }
+  if (world.violations.size === 0) await converge(world, administrator);
+  if (world.violations.size > 0) logState(world);
+  world.crash(0);
+  return world;
+}
+
+async function converge(world: World, administrator: Administrator): Promise<void> {
+  world.log('revert all mistakes');
+  world.api.refusals.clear();
+  world.ambush = null;
+  const isDone = () => {
+    administrator.repair();
+    return difference(world) === null;
+  };
+  // A cached Secret or a stale cache can hide a fault at first, so the repair may need several passes.
+  for (let pass = 0; pass < 4 && (pass === 0 || difference(world) !== null); pass++) {
+    await world.settle(PATIENCE_MS, isDone);
+    if (difference(world) !== null) break;
+    await world.settle(IDLE_MS);
+  }
+  const found = difference(world);
+  if (world.violations.size > 0) return;
+  if (found !== null) {
+    const { reason = 'no condition' } =
+      conditionOf(world.cluster, 'Stalled') ?? conditionOf(world.cluster, 'Reconciling') ?? {};
+    return world.violate(found[0], `${found[1]} (${reason})`);
+  }
+  world.writes.length = 0;
+  await world.tick(30_000);
+  const hasFigures = 'pointInTimeRecovery' in administrator.good;
+  const write = world.writes.find((one) => !(hasFigures && one.endsWith('/status')));
+  if (write !== undefined) world.violate('O7', `a quiet cluster causes ${write}`);
+}
+
+function logState(world: World): void {
+  const { store, kubelet, cluster } = world;
+  for (const one of listAt(cluster, 'status', 'conditions')) {
+    const [type, status, reason, message] = ['type', 'status', 'reason', 'message'].map((field) =>
+      stringAt(one, field),
+    );
+    world.log(`condition ${type}=${status} ${reason}: ${message}`);
+  }
+  for (const { record, log, leader } of kubelet.shards)
+    world.log(
+      `shard ${record.shard}: slots ${log.slots.join(' ')}, voters ${log.voters.join()}, leader ${leader?.member}, retired ${log.retired}`,
+    );
+  for (const claim of store.list(CLAIM)) {
+    const { name, labels } = claim.metadata;
+    const disk = diskOf(world, claim);
+    const facts = [
+      disk?.memberId,
+      disk?.isOpen && 'running',
+      labels?.[RETIRED] && 'retired',
+      isDeleted(claim) && 'terminating',
+    ];
+    world.log(`claim ${name}: ${facts.filter(Boolean).join(', ')}`);
+  }
+}
