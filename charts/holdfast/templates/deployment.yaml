@@ -17,7 +17,7 @@ spec:
       labels:
         {{- merge (include "holdfast.labels" . | fromYaml) (default dict .Values.podLabels) | toYaml | nindent 8 }}
       annotations:
-        {{- merge (dict "kubectl.kubernetes.io/default-container" "operator") (default dict .Values.podAnnotations) | toYaml | nindent 8 }}
+        {{- merge (dict "kubectl.kubernetes.io/default-container" "operator") (default dict .Values.podAnnotations) (dict "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "temporary") | toYaml | nindent 8 }}
     spec:
       serviceAccountName: {{ include "holdfast.serviceAccountName" . }}
       automountServiceAccountToken: true

@@ -24,10 +24,10 @@ export function affinity(
   const node = zone === '' || zoneSpread === 'Disabled' ? undefined : zoneSpread;
   return {
     ...(node === undefined ? {} : { nodeAffinity: node === 'Required' ? pinned : drawn }),
+    // Karpenter adds nodes to satisfy a preference, so a term for the whole cluster would cost a node for each member.
     podAntiAffinity: {
       preferredDuringSchedulingIgnoredDuringExecution: [
-        apart(100, { [LABELS.cluster]: cluster, [LABELS.shard]: shard }),
-        apart(20, { [LABELS.cluster]: cluster }),
+        apart({ [LABELS.cluster]: cluster, [LABELS.shard]: shard }),
       ],
     },
   };
@@ -38,6 +38,6 @@ export function inZone(zone: string): object {
   return { matchExpressions: [{ key: ZONE, operator: 'In', values: [zone] }] };
 }
 
-function apart(weight: number, matchLabels: Readonly<Record<string, string>>): object {
-  return { weight, podAffinityTerm: { topologyKey: HOST, labelSelector: { matchLabels } } };
+function apart(matchLabels: Readonly<Record<string, string>>): object {
+  return { weight: 100, podAffinityTerm: { topologyKey: HOST, labelSelector: { matchLabels } } };
 }

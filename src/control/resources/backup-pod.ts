@@ -8,7 +8,13 @@ import { ADMIN_PORT, PATHS } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { type LocationParts, locationParts } from './backup-location.ts';
 import { clusterSelector, withoutEmpty } from './manifest.ts';
-import { CONTAINER_SECURITY, mount, podSecurity, secretVolume } from './pod-parts.ts';
+import {
+  CONTAINER_SECURITY,
+  mount,
+  podSecurity,
+  secretVolume,
+  TEMPORARY_VOLUME,
+} from './pod-parts.ts';
 import { DNS_EGRESS } from './policies.ts';
 
 const REQUEST_MIB = 128;
@@ -75,14 +81,14 @@ export function backupPodSpec(request: BackupPod, container: object): object {
         terminationMessagePolicy: 'FallbackToLogsOnError',
         volumeMounts: [
           mount('errand', PATHS.task, true),
-          mount('temporary', PATHS.temporary, false),
+          mount(TEMPORARY_VOLUME.name, PATHS.temporary, false),
           ...locations.flatMap(({ mounts }) => mounts),
         ],
       },
     ],
     volumes: [
       secretVolume('errand', name),
-      { name: 'temporary', emptyDir: { sizeLimit: '64Mi' } },
+      TEMPORARY_VOLUME,
       ...locations.flatMap(({ volumes }) => volumes),
     ],
   };

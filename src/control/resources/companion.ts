@@ -21,6 +21,7 @@ import { locationLabels, type LocationParts } from './backup-location.ts';
 import { backupPodSpec, backupResources, type Locations } from './backup-pod.ts';
 import { contentHash } from './content-hash.ts';
 import { ownedMetadata, withoutEmpty } from './manifest.ts';
+import { EVICTABLE } from './pod-parts.ts';
 import type { ClusterContext, Manifest } from './manifest.ts';
 import { encoded } from './secrets.ts';
 import type { PemIdentity } from './secrets.ts';
@@ -121,6 +122,7 @@ export function companionDeployment(
           },
           annotations: {
             [ANNOTATIONS.defaultContainer]: CONTAINERS[companion],
+            ...EVICTABLE,
             ...spec.backupPods?.podMetadata.annotations,
             [ANNOTATIONS.sentBy]: `MemoryCluster/${name}`,
             [ANNOTATIONS.specHash]: contentHash({

@@ -47,7 +47,14 @@ import {
 } from './manifest.ts';
 import { type ContainerResources, PORTABLE_MALLOC, v8Options } from './memory.ts';
 import { nodeArguments } from './node-arguments.ts';
-import { CONTAINER_SECURITY, mount, podSecurity, secretVolume } from './pod-parts.ts';
+import {
+  CONTAINER_SECURITY,
+  EVICTABLE,
+  mount,
+  podSecurity,
+  secretVolume,
+  TEMPORARY_VOLUME,
+} from './pod-parts.ts';
 import { startupProbe } from './startup-probe.ts';
 
 /** Long enough for a switchover (15 s), MOVED replies (3 s), closing and syncing. */
@@ -212,6 +219,7 @@ export function memberStatefulSet(
           labels: { ...inputs.podMetadata.labels, ...labels },
           annotations: {
             [ANNOTATIONS.defaultContainer]: CONTAINERS.member,
+            ...EVICTABLE,
             ...inputs.podMetadata.annotations,
             [ANNOTATIONS.specHash]: inputsHash(inputs),
           },
@@ -248,7 +256,7 @@ function podSpec(context: ClusterContext, member: Member, inputs: MemberInputs):
       ...(inputs.encryptionSecret === ''
         ? []
         : [secretVolume(ENCRYPTION_VOLUME, inputs.encryptionSecret)]),
-      { name: 'temporary', emptyDir: { sizeLimit: '64Mi' } },
+      TEMPORARY_VOLUME,
     ],
   };
 }
@@ -282,7 +290,7 @@ function container(inputs: MemberInputs, isPortable: boolean): object {
       mount('peer-tls', PATHS.peerTls, true),
       ...(inputs.clientTlsSecret === '' ? [] : [mount(CLIENT_TLS_VOLUME, PATHS.clientTls, true)]),
       ...(inputs.encryptionSecret === '' ? [] : [mount(ENCRYPTION_VOLUME, PATHS.encryption, true)]),
-      mount('temporary', PATHS.temporary, false),
+      mount(TEMPORARY_VOLUME.name, PATHS.temporary, false),
     ],
   };
 }

@@ -20,6 +20,16 @@ export const CONTAINER_SECURITY = {
   capabilities: { drop: ['ALL'] },
 } as const;
 
+export const TEMPORARY_VOLUME = { name: 'temporary', emptyDir: { sizeLimit: '64Mi' } } as const;
+
+/**
+ * Without this annotation, an `emptyDir` keeps the Cluster Autoscaler from removing the pod's node. Disruption budgets
+ * still apply. Backup jobs omit it, because they end by themselves and would have to start over.
+ */
+export const EVICTABLE = {
+  'cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes': TEMPORARY_VOLUME.name,
+} as const;
+
 export function secretVolume(name: string, secretName: string, optional = false): object {
   return { name, secret: { secretName, defaultMode: 0o440, ...(optional && { optional }) } };
 }

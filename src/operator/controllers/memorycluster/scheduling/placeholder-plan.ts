@@ -28,6 +28,7 @@ import { SETTLED_MS } from '#operator/controllers/memorycluster/status/pod-failu
 import { sizeOf } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
 import { inZone } from '#control/resources/affinity.ts';
 import { contentHash } from '#control/resources/content-hash.ts';
+import { EVICTABLE } from '#control/resources/pod-parts.ts';
 import { dryRunPod, onNode, requiredNodeTerms } from './placeholder-pod.ts';
 import { isEligible } from '#control/topology/eligible-nodes.ts';
 import type { Member } from '#control/topology/members.ts';
@@ -164,7 +165,8 @@ function constraintsOf(set: KubeObject | undefined): string {
     resources: normalized(memberResources(spec)),
     nodeTerms: requiredNodeTerms(spec),
     labels: fieldAt(metadata, 'labels'),
-    annotations: { ...annotations, [ANNOTATIONS.specHash]: '' },
+    // The templates of 0.2.0 lack `EVICTABLE`, which does not affect scheduling.
+    annotations: { ...EVICTABLE, ...annotations, [ANNOTATIONS.specHash]: '' },
   });
 }
 
