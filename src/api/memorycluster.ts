@@ -358,13 +358,13 @@ const podFields = {
   topology: present(
     object('The placement of members across zones.', {
       zoneSpread: choice(
-        'The policy for spreading the log copies of a shard across zones. If unset, the operator chooses once, at ' +
-          'creation: Required if there are at least three zones.',
+        'The policy for spreading the log copies of a shard across zones. If unset, a cluster keeps its policy, and a new ' +
+          'cluster gets Required if there are three zones. Setting Preferred or Disabled stops moves out of crowded zones.',
         ['Required', 'Preferred', 'Disabled'],
       ),
       zones: present(
         set(
-          'The zones to use. If empty, all zones that have nodes are used.',
+          'The zones to use. If empty, all zones that have or get nodes are used.',
           text('A value of topology.kubernetes.io/zone.', { minLength: 1, maxLength: 63 }),
           20,
         ),

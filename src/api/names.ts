@@ -77,6 +77,8 @@ export const ANNOTATIONS = {
   clusterId: 'holdfast.dev/cluster-id',
   memberId: 'holdfast.dev/member-id',
   zone: 'holdfast.dev/zone',
+  /** On a retired claim: the zone to which its member moves. */
+  nextZone: 'holdfast.dev/next-zone',
   /** On Snapshots that the operator creates: the UID of their MemoryCluster. */
   clusterUid: 'holdfast.dev/cluster-uid',
   /** On backup jobs: the object that the job runs for, as `Kind/name`. */

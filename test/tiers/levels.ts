@@ -189,7 +189,7 @@ export function fullRun(seed: number): Level {
         'faults',
         filesIn('e2e', 'failover', 'standalone', 'gone-node', 'alerts', 'scheduling'),
       ),
-      kubernetes('reshape', filesIn('e2e', 'reshape', 'data-tiering')),
+      kubernetes('reshape', filesIn('e2e', 'reshape', 'data-tiering', 'zones')),
       kubernetes('changes', filesIn('e2e', 'changes', 'rollout', 'operator-killed', 'upgrade')),
       kubernetes('backups', filesIn('e2e', 'backup', 'backup-pods', 'follow-standby', 'gateway')),
       kubernetes('installation', ['**']),

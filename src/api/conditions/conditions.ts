@@ -228,12 +228,11 @@ export const CLUSTER_CONDITIONS = {
       Spread: 'No zone holds a majority of any shard.',
       Concentrated: [
         'One zone holds a majority of a shard.',
-        'Check that the other zones have capacity. A member stays in the zone of its volume: delete the claim and pod ' +
-          'of one member in the crowded zone to recreate it in another zone.',
+        'Set `topology.zoneSpread` to `Required`, and make room in the other zones. The operator then moves members there.',
       ],
       TooFewZones: [
         'The members are in fewer than three zones.',
-        'Add nodes in other zones to use three zones. Existing members stay in the zones of their volumes.',
+        'Set `topology.zoneSpread` to `Required`, and provide nodes in three zones. The operator then moves members there.',
       ],
       ZonesUnknown: [
         'The members are not scheduled yet, or their nodes have no zone label.',
@@ -339,7 +338,7 @@ export const CLUSTER_CONDITIONS = {
         'Wait: a healthy member is rebuilt only when all other members are healthy and no other change is in progress.',
       ],
       ReplacingVolumes: [
-        '`storage.size` was raised, but the StorageClass cannot expand volumes, so the volumes are replaced one by one.',
+        'Volumes are replaced one by one, because their StorageClass cannot expand them or their members move to other zones.',
         'Wait. If this persists, fix the unhealthy member. If a disk is full, delete keys first.',
       ],
       GrowingVolumes: [

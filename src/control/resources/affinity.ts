@@ -1,6 +1,6 @@
 /**
- * Builds the affinity of a member's pod. The operator chooses the zone instead of the scheduler, because a volume is
- * created where its first pod runs, and the data then stays in that zone permanently.
+ * Builds the placement rules of a member's pod. The operator chooses the zone if it knows any, because a volume is
+ * created where its first pod runs and cannot leave that zone.
  */
 import { LABELS } from '#api/names.ts';
 import type { ZoneSpread } from '#control/topology/zones.ts';
@@ -33,9 +33,30 @@ export function affinity(
   };
 }
 
-/** Returns a node selector term for the nodes of a zone. */
-export function inZone(zone: string): object {
-  return { matchExpressions: [{ key: ZONE, operator: 'In', values: [zone] }] };
+/** Asks for the shard's pods to be in different zones, including zones that only a node autoscaler knows. */
+export function spreadConstraints(
+  cluster: string,
+  shard: string,
+  zoneSpread: ZoneSpread,
+): readonly object[] {
+  if (zoneSpread === 'Disabled') return [];
+  const labelSelector = { matchLabels: { [LABELS.cluster]: cluster, [LABELS.shard]: shard } };
+  return [{ topologyKey: ZONE, maxSkew: 1, whenUnsatisfiable: 'ScheduleAnyway', labelSelector }];
+}
+
+/** Returns a node selector term for the nodes in any of the zones. */
+export function inZone(...values: readonly string[]): object {
+  return { matchExpressions: [{ key: ZONE, operator: 'In', values }] };
+}
+
+/** Returns a node selector term for the nodes in all other zones. */
+export function outsideZones(values: readonly string[]): object {
+  return {
+    matchExpressions: [
+      { key: ZONE, operator: 'Exists' },
+      { key: ZONE, operator: 'NotIn', values },
+    ],
+  };
 }
 
 function apart(matchLabels: Readonly<Record<string, string>>): object {

@@ -34,7 +34,7 @@ import {
 } from '#control/tiering/volume.ts';
 import type { Member } from '#control/topology/members.ts';
 import type { ZoneSpread } from '#control/topology/zones.ts';
-import { affinity } from './affinity.ts';
+import { affinity, spreadConstraints } from './affinity.ts';
 import { contentHash } from './content-hash.ts';
 import { ENCRYPTION_KEY } from './encryption-key.ts';
 import type { ClusterContext, Manifest } from './manifest.ts';
@@ -241,6 +241,7 @@ function podSpec(context: ClusterContext, member: Member, inputs: MemberInputs):
     affinity: affinity(context.name, member.shard, inputs.zone, inputs.zoneSpread),
     ...withoutEmpty({
       imagePullSecrets: imagePullSecrets.filter((secret) => secret.name !== ''),
+      topologySpreadConstraints: spreadConstraints(context.name, member.shard, inputs.zoneSpread),
       nodeSelector: scheduling.nodeSelector,
       tolerations: scheduling.tolerations.map(withoutEmpty),
       priorityClassName: scheduling.priorityClassName,

@@ -2,7 +2,7 @@ import { array, assert, constantFrom, integer, property, record } from 'fast-che
 import { expect, test } from 'vitest';
 import { clusterMembers, memberCounts } from './members.ts';
 import type { Member, Shape } from './members.ts';
-import { assignZones, decideZoneSpread, evaluateSpread, usableZones } from './zones.ts';
+import { assignZones, defaultZoneSpread, evaluateSpread, usableZones } from './zones.ts';
 import type { PlacedVoter } from './zones.ts';
 
 const THREE = ['zone-a', 'zone-b', 'zone-c'];
@@ -113,10 +113,10 @@ test('without zones, no member is assigned one', () => {
 });
 
 test('the default zoneSpread depends on the number of zones', () => {
-  expect(decideZoneSpread(undefined, THREE)).toBe('Required');
-  expect(decideZoneSpread(undefined, THREE.slice(1))).toBe('Preferred');
-  expect(decideZoneSpread(undefined, [])).toBe('Disabled');
-  expect(decideZoneSpread('Disabled', THREE)).toBe('Disabled');
+  expect(defaultZoneSpread(THREE, THREE)).toBe('Required');
+  expect(defaultZoneSpread(THREE.slice(1), THREE)).toBe('Preferred');
+  expect(defaultZoneSpread([], THREE.slice(2))).toBe('Preferred');
+  expect(defaultZoneSpread([], [''])).toBe('Disabled');
 });
 
 test("the spec's zones override the nodes' zones, and are deduplicated and sorted", () => {

@@ -15,14 +15,21 @@ import { shardNumber } from './members.ts';
 
 export type ZoneSpread = 'Required' | 'Preferred' | 'Disabled';
 
-/** Returns the spec's zoneSpread, or its default. The choice is made once, when the cluster is created. */
-export function decideZoneSpread(
-  asked: ZoneSpread | undefined,
-  zones: readonly string[],
+/**
+ * Returns the `zoneSpread` of a new cluster whose spec has none.
+ * @param ofAllNodes includes the nodes that cannot run members, because the members' own pool may still be empty.
+ */
+export function defaultZoneSpread(
+  usable: readonly string[],
+  ofAllNodes: Iterable<string>,
 ): ZoneSpread {
-  if (asked !== undefined) return asked;
-  if (zones.length >= 3) return 'Required';
-  return zones.length === 0 ? 'Disabled' : 'Preferred';
+  if (usable.length >= 3) return 'Required';
+  return [...usable, ...ofAllNodes].some((zone) => zone !== '') ? 'Preferred' : 'Disabled';
+}
+
+/** Returns how many of a shard's voters can fail together while the others are still a majority. */
+export function tolerableLoss(voters: number): number {
+  return Math.floor((voters - 1) / 2);
 }
 
 /** Returns the spec's zones or, if it has none, the nodes' zones, deduplicated and sorted. */
@@ -117,10 +124,9 @@ export function evaluateSpread(voters: readonly PlacedVoter[]): SpreadResult {
   const zones = new Set(voters.map((voter) => voter.zone));
   const shards = Map.groupBy(voters, (voter) => voter.shard);
   for (const [shard, members] of shards) {
-    const majority = Math.floor(members.length / 2) + 1;
     for (const zone of zones) {
       const here = members.filter((voter) => voter.zone === zone).length;
-      if (members.length - here >= majority) continue;
+      if (here <= tolerableLoss(members.length)) continue;
       return {
         availabilityMode: 'SingleAZ',
         reason: zones.size < 3 ? 'TooFewZones' : 'Concentrated',
@@ -137,4 +143,26 @@ export function evaluateSpread(voters: readonly PlacedVoter[]): SpreadResult {
     reason: 'Spread',
     message: `voters of every shard are spread over ${zones.size} zones, none of which holds a majority`,
   };
+}
+
+/**
+ * Chooses a voter to move out of a zone that its shard cannot afford to lose; null if there is none, or if a zone is
+ * unknown. `full` lists the zones that must not receive the voter. Each move to another zone lowers the number of
+ * excess voters, so the moves end.
+ */
+export function crowdedVoter<Voter extends PlacedVoter>(
+  voters: readonly Voter[],
+  primary: string,
+): { readonly voter: Voter; readonly full: readonly string[] } | null {
+  const limit = tolerableLoss(voters.length);
+  const byZone = Map.groupBy(voters, ({ zone = '' }) => zone);
+  if (limit < 1 || byZone.has('')) return null;
+  const crowd = [...byZone.values()].find(({ length }) => length > limit);
+  if (crowd === undefined) return null;
+  // A log member has no clients to disconnect, but one data member should survive the zone.
+  const hasAllData = voters.every((one) => one.kind === 'log' || crowd.includes(one));
+  const movable = crowd.filter(({ name }) => name !== primary);
+  const voter = movable.find(({ kind }) => kind === (hasAllData ? 'data' : 'log')) ?? movable[0];
+  const full = [...byZone].flatMap(([zone, { length }]) => (length >= limit ? [zone] : []));
+  return { voter, full: full.toSorted() };
 }

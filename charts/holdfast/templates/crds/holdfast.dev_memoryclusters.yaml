@@ -1473,14 +1473,14 @@ spec:
                   type: object
                   properties:
                     zoneSpread:
-                      description: "The policy for spreading the log copies of a shard across zones. If unset, the operator chooses once, at creation: Required if there are at least three zones."
+                      description: The policy for spreading the log copies of a shard across zones. If unset, a cluster keeps its policy, and a new cluster gets Required if there are three zones. Setting Preferred or Disabled stops moves out of crowded zones.
                       type: string
                       enum:
                         - Required
                         - Preferred
                         - Disabled
                     zones:
-                      description: The zones to use. If empty, all zones that have nodes are used.
+                      description: The zones to use. If empty, all zones that have or get nodes are used.
                       type: array
                       maxItems: 20
                       x-kubernetes-list-type: set

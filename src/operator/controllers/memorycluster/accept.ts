@@ -28,7 +28,7 @@ import { decideClusterMode } from '#control/topology/shard-count.ts';
 import type { ShardsDecision } from '#control/topology/shard-count.ts';
 import type { PlannedShard } from '#control/topology/shards.ts';
 import { windowFor, windowMinutes } from '#control/topology/windows.ts';
-import { decideZoneSpread, usableZones } from '#control/topology/zones.ts';
+import { defaultZoneSpread, usableZones } from '#control/topology/zones.ts';
 import type { ZoneSpread } from '#control/topology/zones.ts';
 import { hasWideUnits, narrowsUnit } from './address-units.ts';
 import { scheduleError } from './backups/schedule.ts';
@@ -39,6 +39,7 @@ import { decideParameters } from './parameters.ts';
 import { whyStillStandalone } from './resharding/cluster-mode.ts';
 import { decideShards } from './resharding/shard-count.ts';
 import { containerOf, keptEngineVersion } from './rollout/engine-version.ts';
+import { zoneSpreadOf } from './scheduling/live-spread.ts';
 import { adoptionProblem, claimsOf, clusterIdOf } from './storage/adoption.ts';
 import { evaluateTiering, imageRefusals, whyCapacityForbids } from './storage/tiering.ts';
 import { classOf, isReplaceable, largestSize, mayHoldData } from './storage/unbound-claims.ts';
@@ -123,21 +124,12 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
     ...patch,
   });
   refusals.push(...tooSmall);
-  const asked = spec.topology.zoneSpread;
-  const zones = usableZones(spec.topology.zones, observed.zones);
-  const zoneSpread = builtZoneSpread(built, asked) ?? decideZoneSpread(asked, zones);
-  if (asked !== undefined && asked !== zoneSpread) {
-    refusals.push({
-      reason: 'ChangeNotSupported',
-      message: `topology.zoneSpread stays ${zoneSpread}: changing it is not supported; revert the change`,
-    });
-  }
   return {
     spec: { ...spec, ...patch },
     groupValues: groups.values,
     image,
     maintenanceWindow: decideWindow(observed, built, spec),
-    zoneSpread,
+    zoneSpread: decideZoneSpread(observed, built, spec),
     resources,
     shards: decision.shards,
     refusals,
@@ -412,24 +404,21 @@ function decideWindow(
 }
 
 /**
- * Returns the `zoneSpread` of the existing members, or undefined if there are none. Members are created before the
- * status is first written and may outlive it. Deciding again would restart them all, and could bind some to a zone that
- * does not have their volume.
+ * Without the field, a cluster keeps its policy, because deciding again would restart all members. Members are created
+ * before the status is first written and may outlive it.
  */
-function builtZoneSpread(
+function decideZoneSpread(
+  { zones, nodes }: Observed,
   { effective, sets }: ExistingCluster,
-  asked: ZoneSpread | undefined,
-): ZoneSpread | undefined {
-  if (effective?.zoneSpread !== undefined || sets.length === 0) return effective?.zoneSpread;
-  return sets.map(liveZoneSpread).find((spread) => spread !== undefined) ?? asked ?? 'Disabled';
-}
-
-/** Returns the `zoneSpread` that a member's StatefulSet was created with; undefined if the member has no zone. */
-function liveZoneSpread(set: KubeObject): ZoneSpread | undefined {
-  const node = fieldAt(set, 'spec', 'template', 'spec', 'affinity', 'nodeAffinity');
-  if (node === undefined) return undefined;
-  const isPinned = fieldAt(node, 'requiredDuringSchedulingIgnoredDuringExecution') !== undefined;
-  return isPinned ? 'Required' : 'Preferred';
+  { topology }: MemoryClusterSpec,
+): ZoneSpread {
+  const known = topology.zoneSpread ?? effective?.zoneSpread;
+  if (known !== undefined) return known;
+  if (sets.length === 0)
+    return defaultZoneSpread(usableZones(topology.zones, zones), nodes.values());
+  // A member that was moved requires its zone even if the cluster's policy is Preferred.
+  const live = new Set(sets.map(zoneSpreadOf));
+  return (['Preferred', 'Required'] as const).find((one) => live.has(one)) ?? 'Disabled';
 }
 
 /** Returns the image that the members run. Used if the status that pinned the image was lost. */

@@ -258,6 +258,7 @@ class Run implements Outcome {
         await env.applier.patchMetadata(action.kind, namespace, action.name, {
           uid: action.uid,
           labels: { [LABELS.retired]: action.state },
+          ...(action.annotations && { annotations: action.annotations }),
         });
         return;
       case 'remove-object':

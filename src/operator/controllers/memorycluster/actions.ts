@@ -118,6 +118,8 @@ export type Action =
       readonly name: string;
       readonly uid: string;
       readonly state: 'soon' | 'true' | 'outgrown' | 'rebuilt';
+      /** Written together with the label. */
+      readonly annotations?: Readonly<Record<string, string>>;
     }
   /** Delete the objects of a member that has left its shard. */
   | {

@@ -95,7 +95,7 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   const claimGenerations = newestClaims(observed, memberList, wantedClusterId);
   const claimOfMember = (member: Member): KubeObject | undefined =>
     claimOf(observed, member, claimGenerations.get(member.name) ?? 1);
-  const zones = placeMembers(observed, intent, memberList, claimOfMember);
+  const zones = placeMembers({ observed, intent, claimGenerations }, memberList);
   const dataLimit = parseQuantity(intent.resources.data.limits.memory) ?? 0;
   const claims = memberList.filter(({ leaving = false }) => !leaving).map(claimOfMember);
   const memory = memoryFor(observed, dataLimit, spec, claims);

@@ -33,6 +33,7 @@ import type { ClusterView } from './cluster-view.ts';
 import { withExternalEndpoint } from './external/actions.ts';
 import { memberServiceActions } from './membership/addresses.ts';
 import { votersToProtect } from './membership/membership.ts';
+import { memberZoneSpread } from './membership/placement.ts';
 import { leftovers } from './resharding/migration.ts';
 import { allClaimsOf, claimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
 import {
@@ -215,7 +216,7 @@ function inputsOf(view: ClusterView, member: Member) {
     member,
     image: intent.image,
     zone: zones.get(member.name) ?? '',
-    zoneSpread: intent.zoneSpread,
+    zoneSpread: memberZoneSpread(view, member),
     claimGeneration: claimGenerations.get(member.name) ?? 1,
     resources,
     maxmemoryBytes: memory.maxmemoryBytes,

@@ -111,7 +111,8 @@ test.each([
   'members created with zoneSpread %s keep it without a status, even if the available zones change',
   (zoneSpread, zones) => {
     const base = running();
-    const bare = { ...base, live: new Map(), zones };
+    const nodes = new Map(zones.map((zone) => [`node-${zone}`, zone]));
+    const bare = { ...base, live: new Map(), zones, nodes };
     const made = withChangedClaims(withApplied(bare, plan(bare, NOW).actions), withVolume);
     const members = created().members;
     for (const later of [[], ['zone-a', 'zone-c'], base.zones]) {

@@ -2,55 +2,101 @@
  * Chooses the zone in which each member's pod should run. A member whose volume exists stays in the volume's zone, and
  * a member without a volume may be reassigned. Pure.
  */
-import { ANNOTATIONS } from '#api/names.ts';
+import { ANNOTATIONS, claimName } from '#api/names.ts';
 import { stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { DesiredState } from '#operator/controllers/memorycluster/accept.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { zoneSpreadOf } from '#operator/controllers/memorycluster/scheduling/live-spread.ts';
 import type { Member } from '#control/topology/members.ts';
-import { assignZones, usableZones } from '#control/topology/zones.ts';
+import { assignZones, usableZones, type ZoneSpread } from '#control/topology/zones.ts';
 
 /** Matches the message of older and newer schedulers when a volume is not accessible from a node. */
 export const VOLUME_ELSEWHERE = /volume node affinity|PersistentVolume's node affinity/;
 
+/** The inputs of placement. `claimGenerations` identifies each member's current claim, which may not exist yet. */
+interface Placing {
+  readonly observed: Observed;
+  readonly intent: DesiredState;
+  readonly claimGenerations: ReadonlyMap<string, number>;
+}
+
 /** Returns the zones by member name. A member without an entry runs where its volume is, or anywhere. */
 export function placeMembers(
-  observed: Observed,
-  { spec, zoneSpread }: DesiredState,
+  placing: Placing,
   memberList: readonly Member[],
-  claimOf: (member: Member) => KubeObject | undefined,
 ): ReadonlyMap<string, string> {
-  if (zoneSpread === 'Disabled') return new Map();
-  const usable = usableZones(spec.topology.zones, observed.zones);
+  const { observed, intent } = placing;
+  if (intent.zoneSpread === 'Disabled') return new Map();
+  const usable = usableZones(intent.spec.topology.zones, observed.zones);
   const fixed = new Map<string, string>();
   // Leaving members do not count, so new members can use their zones.
   const members = memberList.filter(({ leaving = false }) => !leaving);
   const free = members.filter((member) => {
-    const claim = claimOf(member);
-    const zone = zoneOf(claim);
+    const claim = claimAt(placing, member);
     if (!isPlaced(claim)) {
+      const zone = zoneOf(claim) || destinationOf(placing, member);
       if (zone !== '' && (usable.length === 0 || usable.includes(zone))) {
         fixed.set(member.name, zone);
       }
       return true;
     }
-    const volumeZone = zoneOfVolume(observed, member, claim);
+    const volumeZone = zoneOfVolume(placing, member, claim);
     if (volumeZone !== '') fixed.set(member.name, volumeZone);
     return volumeZone !== '';
   });
-  const assigned = assignZones(free, usable, fixed);
-  const leaving = memberList.filter((member) => member.leaving === true && zoneOf(claimOf(member)));
-  if (leaving.length === 0) return assigned;
-  return new Map([...assigned, ...leaving.map((one) => [one.name, zoneOf(claimOf(one))] as const)]);
+  const assigned = new Map(assignZones(free, usable, fixed));
+  for (const member of memberList) {
+    const claim = claimAt(placing, member);
+    if (zoneOf(claim) !== '') {
+      if (member.leaving === true) assigned.set(member.name, zoneOf(claim));
+    } else if (claim !== undefined && memberZoneSpread(placing, member) === 'Preferred') {
+      // The scheduler places a member that was created while no zone was known. A late preference would restart the
+      // member, or draw all members to the pool's first node.
+      if (isPlaced(claim) || intent.spec.topology.zones.length === 0) assigned.delete(member.name);
+    }
+  }
+  return assigned;
+}
+
+/** Returns true if the operator may move members out of crowded zones; see scheduling/zone-move.ts. */
+export function allowsZoneMoves({ spec, zoneSpread }: DesiredState): boolean {
+  return zoneSpread !== 'Disabled' && spec.topology.zoneSpread !== 'Preferred';
+}
+
+/** Returns the policy of one member's pod. A moved member requires its zone, or it could return to the crowded one. */
+export function memberZoneSpread(placing: Placing, member: Pick<Member, 'name'>): ZoneSpread {
+  const { observed, intent } = placing;
+  if (intent.zoneSpread !== 'Preferred' || !allowsZoneMoves(intent)) return intent.zoneSpread;
+  const isPinned = zoneSpreadOf(observed.live.get(`StatefulSet/${member.name}`)) === 'Required';
+  return isPinned || destinationOf(placing, member) !== '' ? 'Required' : 'Preferred';
+}
+
+/** Returns the zone for which the member's previous claim was retired, or ''. */
+function destinationOf(placing: Placing, member: Pick<Member, 'name'>): string {
+  return claimAt(placing, member, -1)?.metadata.annotations?.[ANNOTATIONS.nextZone] ?? '';
+}
+
+function claimAt(
+  { observed, claimGenerations }: Placing,
+  { name }: Pick<Member, 'name'>,
+  offset = 0,
+): KubeObject | undefined {
+  const generation = (claimGenerations.get(name) ?? 1) + offset;
+  return observed.live.get(`PersistentVolumeClaim/${claimName(name, generation)}`);
 }
 
 /**
- * Returns the zone of an existing volume: the claim's annotation, unless the scheduler cannot find the volume there; ''
+ * Returns the zone of an existing volume: the claim's annotation, unless the pod shows that the volume is elsewhere; ''
  * if unknown.
  */
-function zoneOfVolume(observed: Observed, member: Member, claim: KubeObject | undefined): string {
+function zoneOfVolume(placing: Placing, member: Member, claim: KubeObject | undefined): string {
+  const { observed } = placing;
   const pod = observed.members.get(member.name)?.pod ?? null;
-  const noted = zoneOf(claim) || (pod?.zone ?? '');
+  const running = pod !== null && pod.claim === claim?.metadata.name ? pod.zone : '';
+  // The annotation may be from a time when the zone was only a preference.
+  if (running !== '' && memberZoneSpread(placing, member) === 'Required') return running;
+  const noted = zoneOf(claim) || running;
   if (!VOLUME_ELSEWHERE.test(pod?.unschedulable ?? '')) return noted;
   const ofNode = observed.nodes.get(chosenNode(claim)) ?? '';
   if (ofNode !== '') return ofNode;

@@ -2,8 +2,22 @@
  * Defines the result of planning a rolling restart (rollout.ts). Slot migration and volume replacement read it to
  * decide whether they must wait for restarts.
  */
-import type { Action } from '#operator/controllers/memorycluster/actions.ts';
+import type { KubeObject } from '#kube/object.ts';
+import type { Action, PlaceholderRequest } from '#operator/controllers/memorycluster/actions.ts';
 import type { EventInput } from '#control/status/event.ts';
+
+/** The next move of a member out of a crowded zone; see scheduling/zone-move.ts. */
+export interface ZoneMove {
+  readonly member: string;
+  readonly claim: KubeObject;
+  readonly placeholder: PlaceholderRequest;
+  /** The zone in which the placeholder has a node and volumes; '' until then. */
+  readonly zone: string;
+  /** False if the placeholder does not fit, or only tests whether another zone exists. */
+  readonly isProgressing: boolean;
+  /** Why the placeholder does not fit; '' if that is not certain. */
+  readonly problem: string;
+}
 
 /** Whether the members' next pods can be scheduled; see scheduling/placeholder-plan.ts. */
 export interface SchedulingPlan {
@@ -16,6 +30,7 @@ export interface SchedulingPlan {
   readonly holdsVolumes: boolean;
   /** True if larger resources are not effective yet, because no pod that has them is scheduled. */
   readonly holdsResources: boolean;
+  readonly zoneMove: ZoneMove | null;
 }
 
 export interface RolloutPlan {

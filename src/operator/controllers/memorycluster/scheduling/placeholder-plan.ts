@@ -11,7 +11,7 @@
  */
 import { ANNOTATIONS } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
-import { fieldAt, listAt, stringAt } from '#kube/object.ts';
+import { fieldAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Action, PlaceholderRequest } from '#operator/controllers/memorycluster/actions.ts';
 import { claimOf } from '#operator/controllers/memorycluster/cluster-view.ts';
@@ -24,7 +24,6 @@ import {
 } from '#operator/controllers/memorycluster/objects.ts';
 import type { ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
 import type { SchedulingPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
-import { SETTLED_MS } from '#operator/controllers/memorycluster/status/pod-failures.ts';
 import { sizeOf } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
 import { inZone } from '#control/resources/affinity.ts';
 import { contentHash } from '#control/resources/content-hash.ts';
@@ -32,7 +31,9 @@ import { EVICTABLE } from '#control/resources/pod-parts.ts';
 import { dryRunPod, onNode, requiredNodeTerms } from './placeholder-pod.ts';
 import { isEligible } from '#control/topology/eligible-nodes.ts';
 import type { Member } from '#control/topology/members.ts';
+import { hasEnded, isScheduled, unschedulable, whyUnschedulable } from './placeholder-state.ts';
 import { exceeds, increase, memberResources, normalized } from './pod-resources.ts';
+import { planZoneMove } from './zone-move.ts';
 
 /** A member whose pod has a node, and whose next pod is scheduled differently. */
 interface Change {
@@ -83,10 +84,12 @@ export function planScheduling(
   const lacksPod = view.members.some(
     (member) => member.kind === 'data' && runsOrRan(view, member) && !hasNode(view, member),
   );
+  const zoneMove = changing.length === 0 ? planZoneMove(view, now) : null;
   return {
+    zoneMove,
     actions: placeholderActions(
       view,
-      decisions.flatMap(({ wanted }) => wanted),
+      zoneMove === null ? decisions.flatMap(({ wanted }) => wanted) : [zoneMove.placeholder],
     ),
     waiting: new Set(waiting.map(({ name }) => name)),
     problem: waiting.find(({ problem }) => problem !== '')?.problem ?? '',
@@ -240,10 +243,8 @@ function decide(
   }
   const wanted = [resize, move];
   if (refusedElsewhere === undefined) {
-    const condition = unschedulable(elsewhere);
-    const waitedMs = Date.parse(now) - Date.parse(stringAt(condition, 'lastTransitionTime'));
-    const problem = `${subject} fits no node: ${stringAt(condition, 'message')}`;
-    return { fits: false, wanted, problem: waitedMs >= SETTLED_MS ? problem : '' };
+    const why = whyUnschedulable(elsewhere, now);
+    return { fits: false, wanted, problem: why && `${subject} fits no node: ${why}` };
   }
   // Without any placeholder, for example if a quota limits the number of pods, only the nodes' sizes are known.
   if (rejection === undefined && refusedElsewhere.of === 'placeholder') {
@@ -251,22 +252,6 @@ function decide(
   }
   const problem = `${subject} needs another node, and its placeholder pod is rejected: ${refusedElsewhere.message}`;
   return { fits: false, wanted, problem };
-}
-
-function isScheduled(pod: KubeObject | undefined): boolean {
-  return pod !== undefined && stringAt(pod, 'spec', 'nodeName') !== '' && !hasEnded(pod);
-}
-
-function hasEnded(pod: KubeObject): boolean {
-  const phase = stringAt(pod, 'status', 'phase');
-  return phase === 'Failed' || phase === 'Succeeded' || 'deletionTimestamp' in pod.metadata;
-}
-
-/** Returns the condition in which the scheduler reports that it found no node. */
-function unschedulable(pod: KubeObject | undefined): unknown {
-  return listAt(pod, 'status', 'conditions').find(
-    (one) => stringAt(one, 'type') === 'PodScheduled' && stringAt(one, 'status') === 'False',
-  );
 }
 
 /** The running pod frees its slot. The scheduler checks resources after taints and selectors, and lists each one. */

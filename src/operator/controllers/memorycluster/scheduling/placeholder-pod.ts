@@ -1,6 +1,6 @@
 /**
  * Builds placeholder pods, with which the scheduler shows that a member's next pod will fit. A placeholder only sleeps.
- * It has no volume, no port and none of a member's labels, so no Service, disruption budget, anti-affinity term or
+ * It has no port and none of a member's claims or labels, so no Service, disruption budget, anti-affinity term or
  * monitor selects it.
  */
 import { LABELS, OPERATOR_NAME } from '#api/names.ts';
@@ -31,6 +31,8 @@ export interface PlaceholderInputs {
   readonly resources: PodResources;
   /** Node selector terms, of which the node must match one in addition to the member's own constraints. */
   readonly nodeTerms: readonly unknown[];
+  /** Ephemeral volumes. The scheduler assigns a node only after they are provisioned. */
+  readonly volumes?: readonly unknown[];
 }
 
 const REQUIRED = 'requiredDuringSchedulingIgnoredDuringExecution';
@@ -48,7 +50,7 @@ export function placeholderPod(context: ClusterContext, inputs: PlaceholderInput
   const terms = intersection(requiredNodeTerms(podSpec), nodeTerms);
   const required = { nodeAffinity: { [REQUIRED]: { nodeSelectorTerms: terms } } };
   return pod(context, name, {
-    ...withoutEmpty({ ...inherited, priorityClassName }),
+    ...withoutEmpty({ ...inherited, priorityClassName, volumes: inputs.volumes }),
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     terminationGracePeriodSeconds: 0,

@@ -52,6 +52,7 @@ import type { UpgradePlan } from '#operator/controllers/memorycluster/rollout/up
 import { externalReady } from '#operator/controllers/memorycluster/external/status.ts';
 import type { RotationPlan } from '#operator/controllers/memorycluster/security/ca-rotation.ts';
 import { parameterGroupSynced } from '#operator/controllers/memorycluster/groups/status.ts';
+import { memberZoneSpread } from '#operator/controllers/memorycluster/membership/placement.ts';
 import { describeLoss } from '#operator/controllers/memorycluster/membership/recovery.ts';
 import { tlsReady } from './certificates.ts';
 import { nodesDown } from './outages.ts';
@@ -191,11 +192,13 @@ export function spreadOf(view: ClusterView): SpreadResult {
   );
 }
 
-function zones({ view, spread }: Findings): ClusterIntent {
+function zones({ view, spread, rollout }: Findings): ClusterIntent {
   const status = spread.reason === 'Spread' ? 'True' : 'False';
   const disabled = view.intent.zoneSpread === 'Disabled' && spread.reason !== 'Spread';
   const reason = disabled ? 'Disabled' : spread.reason;
-  return { type: 'ZoneSpread', status, reason, message: spread.message };
+  const problem = rollout.scheduling.zoneMove?.problem ?? '';
+  const message = problem === '' ? spread.message : `${spread.message}; ${problem}`;
+  return { type: 'ZoneSpread', status, reason, message };
 }
 
 function storage({ view }: Findings): ClusterIntent {
@@ -284,6 +287,11 @@ function reconciling(findings: Findings): ClusterIntent | null {
     const message = `volumes ${state}: ${truncatedList(growing)}`;
     return { type, status: 'True', reason: 'GrowingVolumes', message };
   }
+  const { zoneMove } = rollout.scheduling;
+  if (zoneMove?.isProgressing === true) {
+    const message = `${zoneMove.member} is moving to another zone`;
+    return { type, status: 'True', reason: 'ReplacingVolumes', message };
+  }
   return awaitingNewVoters(view);
 }
 
@@ -349,7 +357,8 @@ function stalled(findings: Findings, evaluated: ClusterIntent): ClusterIntent | 
   for (const { name } of view.members) {
     const pod = view.observed.members.get(name)?.pod ?? null;
     if (pod === null || pod.unschedulable === '') continue;
-    const zone = view.intent.zoneSpread === 'Required' ? (view.zones.get(name) ?? '') : '';
+    const zone =
+      memberZoneSpread(view, { name }) === 'Required' ? (view.zones.get(name) ?? '') : '';
     // Nodes in other zones never match the affinity. The zone is available if it has a node that merely lacks
     // resources.
     const isFull = pod.unschedulable.includes('Insufficient');

@@ -9,6 +9,7 @@ import { claimOf } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import {
   chosenNode,
+  memberZoneSpread,
   VOLUME_ELSEWHERE,
 } from '#operator/controllers/memorycluster/membership/placement.ts';
 import type { ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
@@ -48,13 +49,14 @@ function volumeOf(view: ClusterView, member: Member, now: string): readonly Gone
 
 /** Returns true if no node can access the volume, but a new volume could be provisioned on another node. */
 function isOutOfReach(
-  { observed, intent, zones }: ClusterView,
+  view: ClusterView,
   { name }: Member,
   { unschedulable }: ObservedPod,
 ): boolean {
+  const { observed, intent, zones } = view;
   if (VOLUME_ELSEWHERE.test(unschedulable)) return true;
   // If a member is bound to a zone, the scheduler does not check volume affinity on nodes in other zones.
-  if (unschedulable === '' || intent.zoneSpread !== 'Required') return false;
+  if (unschedulable === '' || memberZoneSpread(view, { name }) !== 'Required') return false;
   const zone = zones.get(name) ?? '';
   const usable = usableZones(intent.spec.topology.zones, observed.zones);
   return !usable.includes(zone) && ![...observed.nodes.values()].includes(zone);

@@ -5,9 +5,9 @@
  * The PersistentVolumeClaim is labeled as retired, which makes the operator create a new one. The rollout restarts the
  * member on it (rollout/rollout.ts), and the member rejoins as after any disk loss. The old claim is not deleted before
  * the member on the new disk is a voter. A rebuild that an administrator requests (rollout/requested-operations.ts)
- * uses the same steps. Pure.
+ * and a move to another zone (scheduling/zone-move.ts) use the same steps. Pure.
  */
-import { LABELS } from '#api/names.ts';
+import { ANNOTATIONS, LABELS } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
@@ -95,9 +95,11 @@ export function planVolumes(
   const outgrown = due.filter(({ member }) => !stranded.has(member.shard));
   // In a stranded shard, the member on the new claim may not be a voter yet.
   const removed = stranded.size === 0 ? removals(view) : [];
-  if (outgrown.length + removed.length === 0 || !isStable(view, rollout)) return NOTHING;
+  const move = planMove(rollout);
+  if (outgrown.length + removed.length + move.actions.length === 0 || !isStable(view, rollout))
+    return NOTHING;
   const next = nextOf(view, outgrown);
-  if (next === undefined) return { actions: removed, events: [] };
+  if (next === undefined) return { ...move, actions: [...removed, ...move.actions] };
   const { name, uid = '' } = next.claim.metadata;
   const note = `claim ${name} cannot be expanded, so ${next.member.name} gets a new volume of ${volumeSizeOf(view, next.member)}`;
   return {
@@ -127,6 +129,27 @@ function planRebuild(
     events: [
       { type: 'Normal', reason: 'RebuildingMember', action: 'Replace', note, occasion: uid },
     ],
+  };
+}
+
+function planMove({ scheduling: { zoneMove } }: RolloutPlan): VolumePlan {
+  if (zoneMove === null || zoneMove.zone === '') return NOTHING;
+  const { member, claim, zone } = zoneMove;
+  const { name, uid = '' } = claim.metadata;
+  const annotations = { [ANNOTATIONS.nextZone]: zone };
+  const note = `moving ${member} to ${zone} to spread its shard: claim ${name} is replaced with a new volume`;
+  return {
+    actions: [
+      {
+        type: 'mark-retired',
+        kind: 'PersistentVolumeClaim',
+        name,
+        uid,
+        state: REBUILT,
+        annotations,
+      },
+    ],
+    events: [{ type: 'Normal', reason: 'MovingMember', action: 'Replace', note, occasion: uid }],
   };
 }
 

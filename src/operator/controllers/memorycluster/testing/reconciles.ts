@@ -136,8 +136,9 @@ export class SimulatedCluster {
       this.observed = withChangedClaims(observed, (claim) => {
         const { metadata } = claim;
         const labels = { ...metadata.labels, [LABELS.retired]: action.state };
+        const annotations = { ...metadata.annotations, ...action.annotations };
         return metadata.uid === action.uid
-          ? { ...claim, metadata: { ...metadata, labels } }
+          ? { ...claim, metadata: { ...metadata, labels, annotations } }
           : claim;
       });
     } else if (action.type === 'remove-object') {
