@@ -40,6 +40,10 @@ export const TLS_READY = {
       'The issuer did not sign the certificate, or omitted some of its names.',
       'Allow the names and the ECDSA P-256 key of the Certificate `<cluster>-tls-issued`, or use `tls.secretName`.',
     ],
+    RootCaMissing: [
+      '`ca.crt` has an intermediate CA without its root, so OpenSSL clients reject the certificate (`unable to get issuer certificate`). With `tls.issuerRef`, a cluster keeps a working certificate until that expires.',
+      "Add the root and every intermediate to `ca.crt`. For a cert-manager CA issuer, append them to `tls.crt` in the issuer's Secret, and renew the Certificate.",
+    ],
     IssuerCaMissing: [
       'The issuer provides no `ca.crt` that verifies the certificate, so the operator cannot publish its CA.',
       'Use an issuer that provides its CA, or use `tls.secretName` with a Secret that has one.',

@@ -121,6 +121,26 @@ export function signerOf(chain: string, bundle: string): string | null {
   return signers.toSorted((one, other) => expiryMs(one) - expiryMs(other)).at(-1) ?? null;
 }
 
+/**
+ * Returns true if `bundle` has a CA that signed `chain`, but no path to a self-signed certificate. Go and Java accept
+ * an intermediate as a trust anchor. OpenSSL does not, and once it has reached `bundle` it ignores the rest of `chain`.
+ */
+export function lacksRoot(chain: string, bundle: string): boolean {
+  const [sent, trusted] = [chain, bundle].map((text) =>
+    splitBundle(text).filter((pem) => expiryMs(pem) !== 0),
+  );
+  const path = new Set(sent.slice(0, 1));
+  for (const pem of path) {
+    const isIssuer = (ca: string): boolean =>
+      inspect(ca).subject === inspect(pem).issuer && isSignedBy(pem, ca);
+    const isTrusted = trusted.includes(pem);
+    if (isTrusted && isIssuer(pem)) return false;
+    const isInBundle = trusted.some(isIssuer) || (isTrusted && pem !== sent[0]);
+    for (const issuer of (isInBundle ? trusted : sent).filter(isIssuer)) path.add(issuer);
+  }
+  return signerOf(chain, bundle) !== null;
+}
+
 /** True if a certificate's names cover this host name, exactly or by a wildcard for its first label. */
 export function isNamed(dnsNames: ReadonlySet<string>, host: string): boolean {
   return dnsNames.has(host) || dnsNames.has(host.replace(/^[^.]+/, '*'));

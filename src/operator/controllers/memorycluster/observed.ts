@@ -78,7 +78,7 @@ export interface ObservedCa {
  */
 export type SignerStep = 'keep' | 'copy' | 'announce' | 'switch' | 'drop';
 
-/** Why cert-manager has not issued a complete and current certificate. */
+/** Why the certificate from cert-manager or `tls.secretName` is not complete and current. */
 export interface IssuerProblem {
   readonly reason:
     | 'Issuing'
@@ -87,6 +87,7 @@ export interface IssuerProblem {
     | 'IssuerNotReady'
     | 'IssuerRefused'
     | 'IssuerCaMissing'
+    | 'RootCaMissing'
     | 'SecretInvalid'
     | 'Expired';
   readonly message: string;

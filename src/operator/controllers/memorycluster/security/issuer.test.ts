@@ -202,8 +202,50 @@ test("a certificate that outlives its issuer's CA is reported", async () => {
   await startWithIssuer();
   expect(world.tlsReady?.reason).toBe('Issued');
   // The same key and name, in a certificate that expires in 18 days.
-  const short = await crossSign(ca.certificate, await createCa('root', { years: 0.05 }));
-  await sign(requestedNames(), short);
+  const root = await createCa('root', { years: 0.05 });
+  const short = await crossSign(ca.certificate, root);
+  await sign(requestedNames(), short + root.certificate);
   await world.run(3);
   expect(world.tlsReady).toMatchObject({ status: 'False', reason: 'CAExpiring' });
+});
+
+async function intermediate(): Promise<string> {
+  return crossSign(ca.certificate, await createCa('root'));
+}
+
+test('a ca.crt with only an intermediate is reported, and its certificate is still renewed', async () => {
+  const bundle = await intermediate();
+  world.spec = WITH_ISSUER;
+  await world.run(3);
+  for (let round = 0; round < 2; round++) {
+    const issued = await sign(requestedNames(), bundle);
+    await world.run(3);
+    expect(world.secret('shop-tls')).toEqual(issued);
+    expect(world.tlsReady).toMatchObject({ status: 'False', reason: 'RootCaMissing' });
+  }
+});
+
+test('a certificate without a root does not replace one that has a root', async () => {
+  const working = await startWithIssuer();
+  await sign(requestedNames(), await intermediate());
+  await world.run(4, OVERLAP_MS);
+  expect(world.secret('shop-tls')).toEqual(working);
+  expect(world.tlsReady?.reason).toBe('RootCaMissing');
+});
+
+test('tls.secretName with only an intermediate is reported until the root is added', async () => {
+  const root = await createCa('root');
+  const middle = await crossSign(ca.certificate, root);
+  const pair = await issue({ ca, commonName: 'shop', dnsNames: ['shop'] });
+  world.spec = { tls: { secretName: 'mine' } };
+  for (const [bundle, reason] of [
+    [middle, 'RootCaMissing'],
+    [middle + root.certificate, 'Issued'],
+  ]) {
+    world.putSecret('mine', { ...pair, ca: bundle });
+    world.restartOperator();
+    await world.run(3);
+    expect(world.tlsReady?.reason).toBe(reason);
+    expect(world.published).toBe(bundle);
+  }
 });

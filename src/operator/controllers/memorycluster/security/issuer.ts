@@ -13,7 +13,14 @@ import { applyNeeded } from '#kube/owned-fields.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import type { IssuerProblem } from '#operator/controllers/memorycluster/observed.ts';
 import { REFERENCED_SECRET_MS, secretText } from '#operator/controllers/secrets.ts';
-import { expiryMs, inspect, isNamed, pairProblem, signerOf } from '#control/pki/inspect.ts';
+import {
+  expiryMs,
+  inspect,
+  isNamed,
+  lacksRoot,
+  pairProblem,
+  signerOf,
+} from '#control/pki/inspect.ts';
 import { joinBundle } from '#control/pki/rotation.ts';
 import { issuerCertificate } from '#control/resources/issuer-certificate.ts';
 import type { ClusterScope, Manifest } from '#control/resources/manifest.ts';
@@ -68,7 +75,8 @@ export class Issuers {
       return { identity: null, problem: reading.problem ?? unusable, isOutdated };
     }
     const omitted = isOutdated ? issuing(context) : omittedNames(identity, subject.dnsNames);
-    return { identity, problem: reading.problem ?? omitted, isOutdated };
+    const rootless = missingRoot(issuedSecretName(context.name), identity);
+    return { identity, problem: reading.problem ?? rootless ?? omitted, isOutdated };
   }
 
   /** Applies the Certificate, and makes it the owner of its Secret so that the key is deleted with it. */
@@ -223,6 +231,16 @@ function whyUnusable(context: ClusterScope, identity: PemIdentity): IssuerProble
   }
   // Clients need these two names to reach every member, including one that has no Service yet.
   return omittedNames(identity, [clientHost(context), memberHost(context, 'any')]);
+}
+
+/** Such a certificate stays usable, because some clients accept it and need its renewals. */
+export function missingRoot(
+  secret: string,
+  { certificate, ca }: Pick<PemIdentity, 'certificate' | 'ca'>,
+): IssuerProblem | null {
+  if (!lacksRoot(certificate, ca)) return null;
+  const message = `ca.crt in Secret ${secret} does not lead to a root CA, so OpenSSL clients reject the certificate; provide the root and every intermediate CA`;
+  return { reason: 'RootCaMissing', message };
 }
 
 function omittedNames(

@@ -23,6 +23,7 @@ import {
   expiryMs,
   inspect,
   isNamed,
+  lacksRoot,
   pairProblem,
   renewalReason,
   signerOf,
@@ -34,7 +35,7 @@ import { servingSecret } from '#control/resources/secrets.ts';
 import type { PemIdentity, ServingIdentity } from '#control/resources/secrets.ts';
 import type { Member } from '#control/topology/members.ts';
 import { type Authority, pairOf } from './authorities.ts';
-import type { Issuers, IssuerState } from './issuer.ts';
+import { type Issuers, type IssuerState, missingRoot } from './issuer.ts';
 import type { ServingSubject } from './serving-names.ts';
 
 /** A cross-signed CA is no longer sent this long before it expires, because some clients would reject the chain. */
@@ -90,7 +91,11 @@ export class ServingCertificate {
         shown: presented(context, pem, running),
         given: { problem, ca: given },
         trusted: former === null ? given : joinBundle([given, former.ca]),
-        signer: { ...NO_SIGNER, certificate: hasCertificate ? 'unwanted' : 'current' },
+        signer: {
+          ...NO_SIGNER,
+          problem: missingRoot(secretName, pem),
+          certificate: hasCertificate ? 'unwanted' : 'current',
+        },
       };
     }
     const step = nextStep(inputs, sources);
@@ -214,7 +219,7 @@ function nextStep({ ca }: ServingInputs, { served, issuer, former }: Sources): S
   const issued = issuer?.identity ?? null;
   if (served === null) return issued === null ? null : 'copy';
   const wanted = wantedCa(ca, issuer);
-  if (wanted === '') return null;
+  if (wanted === '' || (issued !== null && losesRoot(served, issued))) return null;
   const isSameSigner =
     issued === null
       ? !served.isCopy
@@ -227,6 +232,13 @@ function nextStep({ ca }: ServingInputs, { served, issuer, former }: Sources): S
   if (expiryMs(served.certificate) <= Date.now()) return 'copy';
   const isAnnounced = withoutBundle(wanted, served.ca + served.otherCa) === '';
   return isAnnounced ? 'switch' : 'announce';
+}
+
+/** Returns true if OpenSSL clients accept the served certificate and would reject the issued one. */
+function losesRoot(served: PemIdentity, issued: PemIdentity): boolean {
+  const isAccepted =
+    expiryMs(served.certificate) > Date.now() && !lacksRoot(served.certificate, served.ca);
+  return isAccepted && lacksRoot(issued.certificate, issued.ca);
 }
 
 function servingState({ subject, ca }: ServingInputs, sources: Sources): CertificateState {
