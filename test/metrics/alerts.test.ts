@@ -15,6 +15,7 @@ import { ARCHIVE_SCENARIOS } from './archive-scenarios.ts';
 import { FOLLOWING_SCENARIOS } from './following-scenarios.ts';
 import { DAY_SECONDS, GB, healthy, type Labels, SYSTEM } from './healthy-series.ts';
 import { isKnownMetric, metricsIn } from './known-metrics.ts';
+import { PLACEMENT_SCENARIOS } from './placement-scenarios.ts';
 import type { Scenario, Values } from './scenario.ts';
 import { TIERING_SCENARIOS } from './tiering-scenarios.ts';
 
@@ -81,7 +82,7 @@ function check(scenario: Scenario): string {
     input_series: inputOf(scenario),
     promql_expr_test: Object.entries(fires).map(([time, alerts]) => ({
       eval_time: time,
-      expr: 'sum by (alertname, shard, member, code, listener) (ALERTS{alertstate="firing"})',
+      expr: 'sum by (alertname, shard, member, code, listener, domain) (ALERTS{alertstate="firing"})',
       exp_samples: alerts.map((alert) => {
         const [name, ...labels] = alert.split(' ');
         const pairs = labels.map((label) => label.replace(/=(.*)/, '="$1"'));
@@ -398,6 +399,7 @@ const SCENARIOS: readonly Scenario[] = [
   },
   ...ARCHIVE_SCENARIOS,
   ...FOLLOWING_SCENARIOS,
+  ...PLACEMENT_SCENARIOS,
   ...TIERING_SCENARIOS,
   {
     what: 'BackupsFail: fires until a backup succeeds',

@@ -49,6 +49,9 @@ export function healthy(namespace: string): Record<string, { labels: Labels; val
   }
   const cluster = { namespace, memorycluster: 'shop' };
   add('operator_memorycluster_shard_serving', shard, 1);
+  for (const domain of ['zone', 'node']) {
+    add(`operator_memorycluster_shard_concentrated ${domain}`, { ...shard, domain }, 0);
+  }
   add('operator_memorycluster_backup_healthy', cluster, 1);
   add('operator_is_leader', { namespace: SYSTEM, pod: namespace }, namespace === 'app' ? 1 : 0);
   return series;

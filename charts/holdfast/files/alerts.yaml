@@ -220,6 +220,15 @@ groups:
           summary: Backups of {{ $labels.namespace }}/{{ $labels.memorycluster }} are failing
           description: "The last automatic snapshot failed, is blocked, did not pass verification, or is overdue. The cluster is serving, but its newest good backup is getting older. Check the BackupHealthy condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
           runbook: docs/ALERTS.md#holdfastbackupsfail
+      - alert: HoldfastVotersConcentrated
+        expr: max by (cluster, namespace, memorycluster, domain) (holdfast_operator_memorycluster_shard_concentrated) == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: A shard of {{ $labels.namespace }}/{{ $labels.memorycluster }} depends on one {{ $labels.domain }}
+          description: "The shard loses its majority and stops serving if that {{ $labels.domain }} fails. Check where the members run: kubectl -n {{ $labels.namespace }} get pods -o wide -l holdfast.dev/cluster={{ $labels.memorycluster }}"
+          runbook: docs/ALERTS.md#holdfastvotersconcentrated
   - name: holdfast-operator
     rules:
       - alert: HoldfastOperatorDown

@@ -32,6 +32,31 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
     },
   },
   {
+    name: 'HoldfastVotersConcentrated',
+    severity: 'warning',
+    for: '1h',
+    expression:
+      'max by (cluster, namespace, memorycluster, domain) (holdfast_operator_memorycluster_shard_concentrated) == 1',
+    summary:
+      'A shard of {{ $labels.namespace }}/{{ $labels.memorycluster }} depends on one {{ $labels.domain }}',
+    description:
+      'The shard loses its majority and stops serving if that {{ $labels.domain }} fails. Check where the members run: kubectl -n {{ $labels.namespace }} get pods -o wide -l holdfast.dev/cluster={{ $labels.memorycluster }}',
+    runbook: {
+      meaning:
+        "One zone or one node has at least half of a shard's voters. If its disks are destroyed, acknowledged writes can be lost.",
+      diagnose: [
+        'Query `holdfast_operator_memorycluster_shard_concentrated == 1` to find the shards.',
+        'Run `kubectl describe memorycluster <cluster>` and read the `ZoneSpread` condition.',
+      ],
+      fix: [
+        'For a zone, [spread the cluster](how-to/spread-across-zones.md).',
+        'For a node, add nodes and [restart one of its members](how-to/maintenance.md#request-an-operation). If the volume is local to the node, rebuild the member instead.',
+      ],
+      whenToIgnore:
+        'If your Kubernetes has fewer than three zones by design. Silence only `domain="zone"`.',
+    },
+  },
+  {
     name: 'HoldfastOperatorDown',
     severity: 'warning',
     for: '15m',

@@ -117,6 +117,12 @@ export const METRICS = {
     unit: '',
     labels: ['namespace', 'memorycluster', 'shard'],
   },
+  memorycluster_shard_concentrated: {
+    type: 'gauge',
+    help: '1 if the shard would lose its majority with one zone (domain="zone") or one node (domain="node"), 0 if not. Absent for a shard with fewer than three voters, and while it is suspended or being removed.',
+    unit: '',
+    labels: ['namespace', 'memorycluster', 'shard', 'domain'],
+  },
   memorycluster_backup_healthy: {
     type: 'gauge',
     help: '1 if automatic snapshots succeed, 0 if not. Absent if they are disabled or none is due yet.',

@@ -195,7 +195,14 @@ export class MemoryClusterController {
     const { appliedUsers, enqueue } = this.#env;
     const { namespace = '' } = observed.object.metadata;
     const wanted = shardsWanted(observed, status.shards.length);
-    this.#gauges.publish(key, observed.object, status, observed.snapshots, wanted);
+    this.#gauges.publish(
+      key,
+      observed.object,
+      status,
+      observed.snapshots,
+      wanted,
+      observed.members,
+    );
     if (status.acl === undefined) return;
     const { name: aclName, appliedRevision, desiredRevision } = status.acl;
     const userNames = (observed.settings?.users ?? []).map((user) => user.name);

@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import {
+  LOG,
+  REPLICA,
+  SimulatedCluster,
+} from '#operator/controllers/memorycluster/testing/reconciles.ts';
 import { Metrics } from '#operator/runtime/metrics.ts';
 import { ClusterGauges } from './gauges.ts';
 
@@ -101,3 +106,28 @@ test('all series of a deleted cluster are removed', async () => {
   gauges.forget('app/shop');
   expect(await seriesOf(metrics)).toEqual([]);
 });
+
+test.each([
+  [{}, 0, 0],
+  [{ node: '', zone: '' }, 0, 0],
+  [{ zone: 'zone-b' }, 1, 0],
+  [{ zone: 'zone-b', node: 'node-b' }, 1, 1],
+])(
+  'if two of three voters have %o, shard_concentrated is %i for zones and %i for nodes',
+  async (pod, zone, node) => {
+    const cluster = new SimulatedCluster().setPod(REPLICA, pod).setPod(LOG, pod);
+    const metrics = new Metrics();
+    new ClusterGauges(metrics).publish(
+      'app/shop',
+      SHOP,
+      cluster.reconcile().status,
+      [],
+      null,
+      cluster.observed.members,
+    );
+    expect((await seriesOf(metrics)).filter((line) => line.includes('concentrated'))).toEqual([
+      `shard_concentrated{*,shard="0001",domain="zone"} ${zone}`,
+      `shard_concentrated{*,shard="0001",domain="node"} ${node}`,
+    ]);
+  },
+);

@@ -7,8 +7,9 @@
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { KubeObject } from '#kube/object.ts';
-import type { SnapshotSummary } from '#operator/controllers/memorycluster/observed.ts';
+import type { Observed, SnapshotSummary } from '#operator/controllers/memorycluster/observed.ts';
 import type { MetricName, Metrics } from '#operator/runtime/metrics.ts';
+import { tolerableLoss } from '#control/topology/zones.ts';
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -32,6 +33,7 @@ export class ClusterGauges {
     status: MemoryClusterStatus,
     snapshots: readonly Pick<SnapshotSummary, 'completedAt' | 'verifiedAt'>[],
     wantedShards: number | null = null,
+    members: Observed['members'] = new Map(),
   ): void {
     const { name, namespace = '', deletionTimestamp } = metadata;
     const labels = { namespace, memorycluster: name };
@@ -41,7 +43,7 @@ export class ClusterGauges {
       ...(wantedShards === null
         ? []
         : [{ name: 'memorycluster_wanted_shards', labels, value: wantedShards } as const]),
-      ...(deletionTimestamp === undefined ? expected(status, labels) : []),
+      ...(deletionTimestamp === undefined ? expected(status, labels, members) : []),
     ];
     this.#replace(key, series);
   }
@@ -90,13 +92,18 @@ function backups(
 }
 
 /** Returns the series that exist only while the cluster is expected to serve. */
-function expected(status: MemoryClusterStatus, labels: Labels): Series[] {
+function expected(
+  status: MemoryClusterStatus,
+  labels: Labels,
+  observed: Observed['members'],
+): Series[] {
   if (conditionOf(status, 'Ready')?.reason === 'Suspended') return [];
   const series: Series[] = [];
-  for (const { name: shard, state } of status.shards) {
+  for (const { name: shard, state, members } of status.shards) {
     if (state === 'creating' || state === 'deleting') continue;
     const value = state === 'unavailable' ? 0 : 1;
     series.push({ name: 'memorycluster_shard_serving', labels: { ...labels, shard }, value });
+    series.push(...concentration(members, observed, { ...labels, shard }));
   }
   const backup = conditionOf(status, 'BackupHealthy')?.status ?? 'Unknown';
   if (backup !== 'Unknown') {
@@ -109,6 +116,30 @@ function expected(status: MemoryClusterStatus, labels: Labels): Series[] {
     series.push({ name: 'memorycluster_archive_healthy', labels, value });
   }
   return series;
+}
+
+function concentration(
+  members: MemoryClusterStatus['shards'][number]['members'],
+  observed: Observed['members'],
+  labels: Labels,
+): Series[] {
+  const voters = members.filter(({ voter }) => voter === true);
+  const limit = tolerableLoss(voters.length);
+  if (limit < 1) return [];
+  const domains = {
+    zone: voters.map(({ zone = '' }) => zone),
+    node: voters.map(({ name }) => observed.get(name)?.pod?.node ?? ''),
+  };
+  return Object.entries(domains).map(([domain, names]) => {
+    const isCrowded = names.some(
+      (name) => name !== '' && names.filter((other) => other === name).length > limit,
+    );
+    return {
+      name: 'memorycluster_shard_concentrated',
+      labels: { ...labels, domain },
+      value: Number(isCrowded),
+    };
+  });
 }
 
 function conditionOf({ conditions }: MemoryClusterStatus, type: string) {
