@@ -6,7 +6,8 @@ import { buildBaseline, commitOf } from '#bench/servers/baseline.ts';
 import { buildPrograms } from '../built-programs.ts';
 import type { Mutant } from '../sim/mutants.ts';
 import { mutantCalled, sourcesOf } from '../sim/plant.ts';
-import { type Bug, type Options, RELEASE } from './options.ts';
+import type { Bug, Options } from './options.ts';
+import { PREVIOUS_RELEASE } from '../released/previous.ts';
 
 export const PLANTED: Readonly<Record<Bug, Mutant>> = {
   'reply-before-commit': mutantCalled('reply before commit'),
@@ -27,7 +28,7 @@ export interface Programs {
   readonly powerOff: string;
   /** The folder for HOLDFAST_PROGRAMS. */
   readonly holdfast: string;
-  /** The member of {@link RELEASE}; null without `--upgrade`. */
+  /** The member of {@link PREVIOUS_RELEASE}; null without `--upgrade`. */
   readonly releasedMember: string | null;
 }
 
@@ -38,14 +39,16 @@ export function buildGoPrograms(folder: string): Pick<Programs, 'checker' | 'pow
 }
 
 export async function buildAll({ bug, upgrade }: Options, folder: string): Promise<Programs> {
-  if (upgrade && commitOf(RELEASE) === null) {
-    throw new Error(`--upgrade needs the commit ${RELEASE}: run git fetch --unshallow`);
+  if (upgrade && commitOf(PREVIOUS_RELEASE) === null) {
+    throw new Error(`--upgrade needs the commit ${PREVIOUS_RELEASE}: run git fetch --unshallow`);
   }
   mkdirSync(folder);
   symlinkSync(join(import.meta.dirname, '../../node_modules'), join(folder, 'node_modules'));
   return {
     ...buildGoPrograms(folder),
     holdfast: await buildPrograms(folder, bug === null ? new Map() : sourcesOf(PLANTED[bug])),
-    releasedMember: upgrade ? buildBaseline(RELEASE, join(folder, RELEASE)).memberProgram : null,
+    releasedMember: upgrade
+      ? buildBaseline(PREVIOUS_RELEASE, join(folder, PREVIOUS_RELEASE)).memberProgram
+      : null,
   };
 }

@@ -3,8 +3,8 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { WORKLOAD_NAMES, type WorkloadName } from './load/workloads.ts';
 import { FAULT_KINDS, type FaultKind } from './plan.ts';
+import { PREVIOUS_RELEASE } from '../released/previous.ts';
 
-export const RELEASE = 'a8f46a7';
 const BUGS = ['reply-before-commit', 'no-sync'] as const;
 const SENTINEL_FAULTS: readonly FaultKind[] = ['kill', 'pause', 'partition'];
 
@@ -13,7 +13,7 @@ export const USAGE = `Usage: npm run chaos -- [OPTIONS]
   --seed N          repeats the faults and commands of an earlier run; the timing still differs
   --faults LIST     some of ${FAULT_KINDS.filter((kind) => kind !== 'upgrade').join(',')}
   --workloads LIST  some of ${WORKLOAD_NAMES.join(',')}
-  --upgrade         start with the members of release ${RELEASE}, and upgrade them during the faults
+  --upgrade         start with the members of release ${PREVIOUS_RELEASE}, and upgrade them during the faults
   --bug NAME        test a build with a planted bug: ${BUGS.join(' or ')}
   --valkey          test Valkey with Sentinel instead; by default with registers, kills and partitions
   --one-shard       test one shard of Holdfast in the same way as Valkey

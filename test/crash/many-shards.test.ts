@@ -1,6 +1,6 @@
 /**
  * Takes a cluster of `MANY_SHARDS` shards (5 by default) through failovers, a frozen shard and resharding in both
- * directions, while clients write. In a second, small cluster, every third member runs release a8f46a7.
+ * directions, while clients write. In a second, small cluster, every third member runs the previous release.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,9 +17,9 @@ import { NODE_MAIN } from '#local/programs.ts';
 import { Ledger } from './ledger.ts';
 import { clusterClient, revive } from './load.ts';
 import { failOver, portsOutside, replyOf } from './redirects.ts';
+import { PREVIOUS_RELEASE } from '../released/previous.ts';
 
 const SHARDS = Number(process.env['MANY_SHARDS'] ?? 5);
-const RELEASE = 'a8f46a7';
 const KEYS = 2000;
 const WRITERS = 4;
 /** The writers leave the CPUs to the members, which all run on this machine. */
@@ -203,11 +203,14 @@ test(
 );
 
 // A clone without history lacks the release.
-test.runIf(commitOf(RELEASE) !== null)(
-  `shards that include members of ${RELEASE} do so too`,
+test.runIf(commitOf(PREVIOUS_RELEASE) !== null)(
+  `shards that include members of ${PREVIOUS_RELEASE} do so too`,
   async () => {
     const directory = temporaryFolder();
-    const released = buildBaseline(RELEASE, join(directory, RELEASE)).memberProgram;
+    const released = buildBaseline(
+      PREVIOUS_RELEASE,
+      join(directory, PREVIOUS_RELEASE),
+    ).memberProgram;
     const dispatcher = join(directory, 'member.mjs');
     writeFileSync(
       dispatcher,

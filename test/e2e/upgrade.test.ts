@@ -2,7 +2,7 @@
  * Upgrades the chart and a cluster from the last release under load, and then rolls the chart back. It builds the
  * release's image from the Git history, which takes minutes, so it runs only with E2E_FULL=1.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -15,17 +15,23 @@ import { underLoad } from './load.ts';
 import { install, RELEASE, SYSTEM_NAMESPACE } from './setup.ts';
 import { eventually, kubectl, run } from './shell.ts';
 import { IS_FULL } from './size.ts';
+import { PREVIOUS_RELEASE } from '../released/previous.ts';
 
-const LAST_RELEASE = 'a8f46a7';
-const OLD_IMAGE = `holdfast:${LAST_RELEASE}`;
+const OLD_IMAGE = `holdfast:${PREVIOUS_RELEASE}`;
 
 /** Replaces the installed chart with that of the last release, and returns that chart's folder. */
 async function installLastRelease(): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-release-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const archive = join(folder, 'source.tar');
-  await run('git', ['-C', PROJECT_FOLDER, 'archive', '--output', archive, LAST_RELEASE]);
+  await run('git', ['-C', PROJECT_FOLDER, 'archive', '--output', archive, PREVIOUS_RELEASE]);
   await run('tar', ['-xf', archive, '-C', folder]);
+  // The operator recognizes a downgrade by the version, which this checkout shares with the release until it is raised.
+  const manifest = join(folder, 'package.json');
+  writeFileSync(
+    manifest,
+    readFileSync(manifest, 'utf8').replace(/"version": "[\d.]+/, '$&-previous'),
+  );
   await driver().buildAndLoadImage(OLD_IMAGE, folder);
   await helm('uninstall', RELEASE, '--namespace', SYSTEM_NAMESPACE, '--wait');
   const chart = join(folder, 'charts/holdfast');

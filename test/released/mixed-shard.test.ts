@@ -1,4 +1,4 @@
-/** A shard of a native member, a portable member and a member of release a8f46a7 loses nothing through failovers. */
+/** A shard of a native member, a portable one and one of the previous release loses nothing through failovers. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,8 +7,8 @@ import { buildBaseline, commitOf } from '#bench/servers/baseline.ts';
 import { NODE_MAIN } from '#local/programs.ts';
 import { HAS_NATIVE_MODULE } from '#node/io/testing/paths.ts';
 import { SHARD, trial, WRITTEN_WITHIN_MS } from '../crash/trial.ts';
+import { PREVIOUS_RELEASE } from './previous.ts';
 
-const RELEASE = 'a8f46a7';
 const SEED = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
 const MAX_FAILOVERS = 30;
 
@@ -34,10 +34,10 @@ function writeDispatcher(releasedProgram: string): string {
 }
 
 // A clone without history lacks the release.
-test.runIf(HAS_NATIVE_MODULE && commitOf(RELEASE) !== null)(
+test.runIf(HAS_NATIVE_MODULE && commitOf(PREVIOUS_RELEASE) !== null)(
   `each of the three becomes the primary and is killed under load, with TLS (seed ${SEED})`,
   async () => {
-    const released = buildBaseline(RELEASE, join(directory, RELEASE));
+    const released = buildBaseline(PREVIOUS_RELEASE, join(directory, PREVIOUS_RELEASE));
     const memberProgram = writeDispatcher(released.memberProgram);
     const options = { seed: SEED, numReplicasPerShard: 2, tlsEnabled: true, memberProgram };
     const killed: string[] = [];

@@ -1,10 +1,13 @@
 /**
- * Tests the data of a8f46a7, which has JSON documents, search indexes and a log archive. One local cluster wrote the
+ * Tests the data of the releases with JSON documents, search indexes and a log archive. One local cluster wrote the
  * names that end in 1, a backup, and then the names that end in 2, and was killed. Its folder lacks the certificates,
  * which local mode issues again.
+ *
+ * The cluster of bd40529 also has the content of level 7, and data tiering. It wrote and deleted large strings, and had
+ * six cold values when it was killed. Its tier file, which a member rebuilds at each start, is cut to 16 KiB.
  */
 import { Redis } from 'ioredis';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Access } from '#protocol/backup/task.ts';
 import { run } from '#backup/job/run-task.ts';
 import { folderAt, lastReport } from '#backup/job/testing/made-backup.ts';
@@ -15,8 +18,24 @@ import { temporaryFolder, unpack } from './unpack.ts';
 
 const SLOW = { timeout: 180_000 };
 const EXPIRY_MS = 4_102_444_800_000;
-const KEYS_PER_ROUND = 8;
-const CLUSTER = `
+const RELEASES = [
+  {
+    commit: 'a8f46a7',
+    level: 6,
+    keysPerRound: 8,
+    clusterId: 'c638711a-6048-4f05-9162-f5678107528d',
+  },
+  {
+    commit: 'bd40529',
+    level: 7,
+    keysPerRound: 12,
+    clusterId: '5bfcd503-087d-48c7-b25e-ff8cdf7e0c07',
+  },
+];
+
+type Release = (typeof RELEASES)[number];
+
+const manifestOf = (hasTiering: boolean): string => `
 apiVersion: holdfast.dev/v1alpha1
 kind: MemoryCluster
 metadata: {name: old}
@@ -25,6 +44,7 @@ spec:
   tlsEnabled: false
   engineVersion: '7.3'
   storage: {encryption: {secretName: disk-key}}
+  ${hasTiering ? 'dataTiering: {capacity: 1Gi}' : ''}
 ---
 apiVersion: v1
 kind: Secret
@@ -32,8 +52,11 @@ metadata: {name: disk-key}
 stringData: {key: k1 ${'07'.repeat(32)}}
 `;
 
-async function start(options: Pick<LocalClusterOptions, 'directory' | 'bringContent'>) {
-  const [definition] = defineClusters(parseManifests('test', CLUSTER));
+async function start(
+  options: Pick<LocalClusterOptions, 'directory' | 'bringContent'>,
+  hasTiering = false,
+) {
+  const [definition] = defineClusters(parseManifests('test', manifestOf(hasTiering)));
   const cluster = new LocalCluster({ definition, basePort: 0, ...options });
   onTestFinished(() => cluster.stop());
   await cluster.start();
@@ -52,9 +75,27 @@ function restore(access: Access, manifest: string): Promise<Redis> {
   });
 }
 
-async function expectRounds(redis: Redis, ...rounds: number[]): Promise<void> {
-  expect(await redis.dbsize()).toBe(rounds.length * KEYS_PER_ROUND);
+async function expectLevel7(redis: Redis, n: number): Promise<void> {
+  const items = Array.from({ length: 200 }, (_, i) => i);
+  expect(await redis.call('BF.MEXISTS', `bloom${n}`, ...items, 'absent')).toEqual([
+    ...items.map(() => 1),
+    0,
+  ]);
+  expect(await redis.zrange(`range${n}`, '0', '-1')).toEqual(['0', '199']);
+  expect(await redis.get(`cold${n}`)).toBe(`${n}`.repeat(2000));
+  expect(await redis.call('FT.DICTDUMP', `words${n}`)).toEqual(['holdfast']);
+  for (const [index, query, key] of [
+    [`index${n}`, 'pomme', `doc${n}:a`],
+    [`places${n}`, '@at:[13.4 52.5 1 km]', `place${n}`],
+  ]) {
+    await expect.poll(() => redis.call('FT.SEARCH', index, query, 'NOCONTENT')).toEqual([1, key]);
+  }
+}
+
+async function expectRounds(release: Release, redis: Redis, ...rounds: number[]): Promise<void> {
+  expect(await redis.dbsize()).toBe(rounds.length * release.keysPerRound);
   for (const n of rounds) {
+    if (release.level >= 7) await expectLevel7(redis, n);
     expect(await redis.get(`string${n}`)).toBe(`value${n}`);
     expect(await redis.pexpiretime(`string${n}`)).toBe(EXPIRY_MS);
     expect(await redis.hgetall(`hash${n}`)).toEqual({ f: 'v', g: 'w' });
@@ -81,35 +122,44 @@ async function expectRounds(redis: Redis, ...rounds: number[]): Promise<void> {
   }
 }
 
-test(
-  'the encrypted data folder opens with its documents, indexes and stored scripts',
-  SLOW,
-  async () => {
-    const redis = await start({ directory: unpack('a8f46a7-encrypted') });
-    await expectRounds(redis, 1, 2);
-    expect(await redis.evalsha('e0e1f9fabfc9d4800c877a703b823ac0578ff8db', 0)).toBe(1);
-    expect(await redis.evalsha('7f923f79fe76194c868d7e1d0820de36700eb649', 0)).toBe(2);
-    expect(await redis.set('new', 'by this program')).toBe('OK');
-  },
-);
+describe.each(RELEASES)('$commit', (release) => {
+  test(
+    'the encrypted data folder opens with its documents, indexes and stored scripts',
+    SLOW,
+    async () => {
+      const redis = await start(
+        { directory: unpack(`${release.commit}-encrypted`) },
+        release.level >= 7,
+      );
+      await expectRounds(release, redis, 1, 2);
+      expect(await redis.evalsha('e0e1f9fabfc9d4800c877a703b823ac0578ff8db', 0)).toBe(1);
+      expect(await redis.evalsha('7f923f79fe76194c868d7e1d0820de36700eb649', 0)).toBe(2);
+      expect(await redis.set('new', 'by this program')).toBe('OK');
+    },
+  );
 
-test('the backup restores with its documents and its index', SLOW, async () => {
-  const manifest = 'old/c638711a-6048-4f05-9162-f5678107528d/first.json';
-  await expectRounds(await restore(folderAt(unpack('a8f46a7-backups')), manifest), 1);
-});
-
-test('the log archive is found by name, and replays both rounds', SLOW, async () => {
-  const from = folderAt(unpack('a8f46a7-backups'));
-  const to = folderAt(temporaryFolder());
-  const target = { time: 'latest', base: '', indexes: {} } as const;
-  const source = { from, cluster: 'old', clusterId: '', target };
-  const report = await lastReport({
-    ...to,
-    ...source,
-    task: 'replay',
-    backup: 'past',
-    memoryBytes: 0,
+  test('the backup restores with its documents and its index', SLOW, async () => {
+    const manifest = `old/${release.clusterId}/first.json`;
+    await expectRounds(
+      release,
+      await restore(folderAt(unpack(`${release.commit}-backups`)), manifest),
+      1,
+    );
   });
-  if (report?.type !== 'backup') throw new Error(JSON.stringify(report));
-  await expectRounds(await restore(to, report.object), 1, 2);
+
+  test('the log archive is found by name, and replays both rounds', SLOW, async () => {
+    const from = folderAt(unpack(`${release.commit}-backups`));
+    const to = folderAt(temporaryFolder());
+    const target = { time: 'latest', base: '', indexes: {} } as const;
+    const source = { from, cluster: 'old', clusterId: '', target };
+    const report = await lastReport({
+      ...to,
+      ...source,
+      task: 'replay',
+      backup: 'past',
+      memoryBytes: 0,
+    });
+    if (report?.type !== 'backup') throw new Error(JSON.stringify(report));
+    await expectRounds(release, await restore(to, report.object), 1, 2);
+  });
 });

@@ -15,7 +15,7 @@ import own from '../../../package.json' with { type: 'json' };
 import type { Programs } from '../builds.ts';
 import { inTime } from '../load/client.ts';
 import { INDEXES } from '../load/workloads.ts';
-import { type Options, RELEASE } from '../options.ts';
+import type { Options } from '../options.ts';
 import { pick } from '../plan.ts';
 import type { Timeline } from '../report/timeline.ts';
 import { compareCopies } from './copies.ts';
@@ -39,6 +39,7 @@ import {
   type Route,
   type System,
 } from './system.ts';
+import { PREVIOUS_RELEASE } from '../../released/previous.ts';
 
 const MIB = 1024 * 1024;
 const BASE_PORTS = { main: 7000, standby: 8000 };
@@ -70,14 +71,13 @@ export class Holdfast implements System, Administration {
     const { folder, timeline, options, programs } = given;
     this.#options = given;
     const variant = options.upgrade
-      ? `, upgraded from ${RELEASE}`
+      ? `, upgraded from ${PREVIOUS_RELEASE}`
       : options.bug === null
         ? ''
         : `, with the planted bug ${options.bug}`;
     this.title = `Holdfast with a standby${variant}`;
     this.#desired = {
       numShards: options.oneShard ? 1 : 2,
-      hasTiering: !options.upgrade,
       active: 0,
       offered: 0,
     };
@@ -148,7 +148,7 @@ export class Holdfast implements System, Administration {
 
   async compareCopies(): Promise<void> {
     const { folder, timeline } = this.#options;
-    const { active, offered, hasTiering } = this.#desired;
+    const { active, offered } = this.#desired;
     const timeMs = Date.now();
     await this.#untilReplicated(timeMs);
     const keys = join(folder, 'archive-key');
@@ -157,7 +157,7 @@ export class Holdfast implements System, Administration {
     const time = new Date(timeMs).toISOString();
     await compareCopies({
       timeline,
-      hasTiering: hasTiering && this.#options.options.workloads.includes('documents'),
+      hasTiering: this.#options.options.workloads.includes('documents'),
       main: this.#main,
       standby: this.#standby,
       restore: [join(folder, 'volume.archive'), 'main', manifest, '--at', time, '--key-file', keys],

@@ -17,7 +17,6 @@ export type UserName = keyof typeof ACCESS;
 
 export interface Desired {
   readonly numShards: number;
-  readonly hasTiering: boolean;
   /** The generation of the passwords that clients use, and of the key that encrypts the archive. */
   readonly active: number;
   /** The newest generation. A rotation distributes it before anything uses it. */
@@ -38,7 +37,7 @@ export function keyFile(first: number, newest: number): string {
 
 /** Returns the path of the manifest. */
 export function writeManifest(folder: string, role: Role, desired: Desired): string {
-  const { numShards, hasTiering, active, offered } = desired;
+  const { numShards, active, offered } = desired;
   const encryption = { secretName: 'keys' };
   const backups = { volumeClaim: { name: 'archive' }, encryption };
   // Each retained segment is an open file. With the default retention, their number would grow for hours, like a leak.
@@ -51,7 +50,7 @@ export function writeManifest(folder: string, role: Role, desired: Desired): str
   const spec = {
     aclName: 'users',
     storage: { encryption, reclaimPolicy: 'Delete' },
-    ...(hasTiering ? { dataTiering: { capacity: '1Gi' } } : {}),
+    dataTiering: { capacity: '1Gi' },
     ...own,
   };
   const users = (['app', 'admin'] as const).flatMap((name) => {
