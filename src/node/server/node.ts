@@ -54,6 +54,7 @@ import { MemberRemovedError } from './member-removed.ts';
 import { ownIdentity } from './own-identity.ts';
 import { PeerNetwork } from './peers.ts';
 import { createProbeServer } from './probe-server.ts';
+import { readinessOf } from './readiness.ts';
 import { SentinelPort, sentinelPortOf } from './sentinel-port.ts';
 import { type OpenedStorage, Storage } from './storage.ts';
 import { createTier } from './tier.ts';
@@ -172,7 +173,7 @@ export class Node implements AdminNode {
     this.#probes = createProbeServer(options, {
       node: this,
       clock,
-      ready: () => this.#readiness(),
+      ready: () => readinessOf(this),
       sample: (loopLagSeconds) => this.#sample(loopLagSeconds),
       onBeat: (lateMs) => this.#storage.checkSyncs(lateMs),
       onError: (error) => fatal(error, 'the probe server failed'),
@@ -186,7 +187,7 @@ export class Node implements AdminNode {
   }
 
   get ready(): boolean {
-    return this.#readiness().ready && this.disk.healthy;
+    return readinessOf(this).ready && this.disk.healthy;
   }
 
   get everFormed(): boolean {
@@ -449,27 +450,6 @@ export class Node implements AdminNode {
         'could not process a peer frame',
       );
     }
-  }
-
-  /**
-   * Kubernetes uses readiness both to route Service traffic and to count pods for a disruption budget. A voter with a
-   * full disk must not count, or a drain could evict a voter that the majority needs. A primary with a full disk stays
-   * ready, so that clients can read and delete keys. That loses no write availability, because the shard accepts no
-   * writes while the primary's disk is full.
-   */
-  #readiness(): { ready: boolean; reason: string } {
-    const { member } = this;
-    if (this.isStopping) return { ready: false, reason: 'stopping' };
-    if (this.damage !== null) return { ready: false, reason: `damaged data: ${this.damage.code}` };
-    if (member === null) return { ready: false, reason: 'belongs to no shard yet' };
-    if (!member.raft.membership.voters.includes(this.memberId)) {
-      return { ready: false, reason: 'not a voter' };
-    }
-    if (!this.disk.healthy && member.state !== 'primary') {
-      return { ready: false, reason: 'the disk is full' };
-    }
-    if (!member.caughtUpOnce) return { ready: false, reason: 'catching up' };
-    return { ready: true, reason: '' };
   }
 
   get #io(): ProcessInfo['io'] {
