@@ -320,6 +320,7 @@ function adminOf(node: SimMember): { admin: MemberAdmin; gone: string[] } {
     clientHost: '',
     external: { listenPort: 0, error: '', certifiedNames: [], address: null },
     certificates: { clientNotAfter: '', peerNotAfter: '' },
+    neededKeys: [],
     quorum: true,
     monotonicMs: () => node.clock.monotonicMs(),
     form: () => Promise.resolve(),

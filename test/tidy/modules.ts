@@ -106,6 +106,7 @@ export const MODULES: Record<string, Module> = {
     pure: false,
     may: [
       '#base',
+      '#protocol/auth',
       '#protocol/backup',
       '#service/retry',
       'node:',
@@ -238,6 +239,7 @@ export const MODULES: Record<string, Module> = {
       '#control/tiering',
       '#control/topology',
       '#kube',
+      '#protocol/auth',
       '#protocol/backup',
       '#protocol/config/budget.ts',
     ],
@@ -314,6 +316,7 @@ export const MODULES: Record<string, Module> = {
       '#management',
       '#protocol/acl',
       '#protocol/admin',
+      '#protocol/auth',
       '#protocol/backup',
       '#protocol/config',
       '#protocol/replicator',

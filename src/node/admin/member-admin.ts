@@ -84,6 +84,7 @@ export interface AdminNode {
   readonly external: MemberStatus['external'];
   /** RFC 3339; '' without TLS. */
   readonly certificates: { readonly clientNotAfter: string; readonly peerNotAfter: string };
+  readonly neededKeys: readonly string[];
   /** A majority of the voters was reachable within the last election timeout. */
   readonly quorum: boolean;
   readonly isStopping?: boolean;
@@ -170,6 +171,7 @@ export class MemberAdmin implements AdminHandler {
       clientHost: node.clientHost,
       external: node.external,
       certificates: node.certificates,
+      neededKeys: node.neededKeys,
       moves: member?.state === 'primary' ? member.slotMigration.status() : null,
       retired: member?.slotMigration.ledger.retired ?? false,
       seed: node.initialSnapshots?.held ?? null,

@@ -16,7 +16,7 @@ import {
   randomBytes,
 } from 'node:crypto';
 import { text, utf8 } from '#base/bytes.ts';
-import { KeyChangedError, KeyMissingError, KeyWrongError } from './errors.ts';
+import { KeyMissingError, KeyWrongError } from './errors.ts';
 
 const CIPHER = 'aes-256-gcm';
 const KEY_BYTES = 32;
@@ -41,15 +41,46 @@ const NOTHING = new Uint8Array(0);
 export interface Key {
   readonly id: string;
   readonly secret: KeyObject;
+  readonly fingerprint: string;
+}
+
+/** The files of a log or of a snapshot directory. */
+export interface EncryptedFiles {
+  /** The fingerprints of the keys that opening them could need after a crash. It may contain duplicates. */
+  readonly neededKeys: readonly string[];
+  /**
+   * Replaces one file whose key has left the key file. Resolves to false if no such file can be replaced now. After
+   * a rejection, the files are intact and the call can be repeated. Calls must not overlap.
+   */
+  reencryptNext(): Promise<boolean>;
+}
+
+/** Returns the fingerprints of the keys of the files with these headers. */
+export function fingerprintsOf(
+  headers: readonly { readonly cipher: FileCipher | null }[],
+): string[] {
+  return headers.flatMap(({ cipher }) => cipher?.fingerprint ?? []);
 }
 
 /** The encryption keys of a member. The first key encrypts new files; all keys can decrypt. */
 export class KeyRing {
-  #keys: readonly Key[];
+  /** The fingerprints of the keys in the key file, in order. */
+  listed: readonly string[] = [];
+  #keys: readonly Key[] = [];
 
   /** @param keys if empty, files are written in plaintext */
   constructor(keys: readonly Key[]) {
-    this.#keys = keys;
+    this.rotate(keys);
+  }
+
+  /** The fingerprints of all keys that the key file has had since the start. */
+  get loaded(): readonly string[] {
+    return this.#keys.map(({ fingerprint }) => fingerprint);
+  }
+
+  /** True if the key file lacks one of the keys with these fingerprints. */
+  lacksAny(fingerprints: readonly string[]): boolean {
+    return fingerprints.some((one) => !this.listed.includes(one));
   }
 
   get encrypts(): boolean {
@@ -63,16 +94,11 @@ export class KeyRing {
 
   /**
    * Makes the first of `keys` the key for new files. Previous keys that are not in `keys` are kept for decryption,
-   * because existing files may use them. Throws {@link KeyChangedError}, and changes nothing, if a known id now has a
-   * different key.
+   * because existing files may use them.
    */
   rotate(keys: readonly Key[]): void {
-    const kept = this.#keys.filter((known) => {
-      const same = keys.find(({ id }) => id === known.id);
-      if (same !== undefined && !same.secret.equals(known.secret))
-        throw new KeyChangedError(same.id);
-      return same === undefined;
-    });
+    this.listed = keys.map(({ fingerprint }) => fingerprint);
+    const kept = this.#keys.filter(({ fingerprint }) => this.lacksAny([fingerprint]));
     this.#keys = [...keys, ...kept];
   }
 
@@ -89,13 +115,16 @@ export class KeyRing {
   cipherOf(header: Uint8Array, file: string): FileCipher | null {
     if (header[CIPHER_AT] !== AES_256_GCM) return null;
     const id = text(header, ID_AT, ID_AT + header[ID_LENGTH_AT]);
-    const key = this.#keys.find((candidate) => candidate.id === id);
-    if (key === undefined) throw new KeyMissingError(file, id);
-    const cipher = new FileCipher(key, header.slice(KEY_SALT_AT, KEY_SALT_AT + KEY_SALT_BYTES));
+    const salt = header.slice(KEY_SALT_AT, KEY_SALT_AT + KEY_SALT_BYTES);
     const tag = header.subarray(HEADER_TAG_AT);
     const known = header.subarray(HEADER_CHECKED_AT, HEADER_TAG_AT);
-    if (cipher.open(0, known, NOTHING, tag) === null) throw new KeyWrongError(file, id);
-    return cipher;
+    const named = this.#keys.filter((key) => key.id === id);
+    // Files can need two keys with the same id, and a key file can list both only under different ids.
+    for (const key of new Set([...named, ...this.#keys])) {
+      const cipher = new FileCipher(key, salt);
+      if (cipher.open(0, known, NOTHING, tag) !== null) return cipher;
+    }
+    throw named.length === 0 ? new KeyMissingError(file, id) : new KeyWrongError(file, id);
   }
 }
 
@@ -108,12 +137,15 @@ export function isEncryptedHeader(header: Uint8Array): boolean {
 
 /** Encrypts and decrypts the parts of one file. */
 export class FileCipher {
+  /** Identifies the key from which the file's key is derived. */
+  readonly fingerprint: string;
   readonly #keyId: string;
   readonly #keySalt: Uint8Array;
   readonly #secret: KeyObject;
   readonly #nonce = new Uint8Array(NONCE_BYTES);
 
   constructor(key: Key, keySalt: Uint8Array) {
+    this.fingerprint = key.fingerprint;
     this.#keyId = key.id;
     this.#keySalt = keySalt;
     const derived = hkdfSync('sha256', key.secret, keySalt, INFO, KEY_BYTES);

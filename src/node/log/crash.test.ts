@@ -3,6 +3,7 @@
  * log after snapshots, replaces the log with fetched snapshots and sometimes fills the disk. At a random moment it
  * kills the process or cuts the power. The recovered log must equal the result of a prefix of the requests, and that
  * prefix must include every request reported as durable. The test then continues from the recovered log.
+ * Keys are replaced meanwhile, and each start gets only the keys that were reported as needed at the crash.
  */
 import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
@@ -10,7 +11,7 @@ import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
 import type { Entry } from '#protocol/log/entry.ts';
 import type { Persist } from '#node/raft/raft.ts';
-import { KeyRing, NO_KEYS } from './cipher.ts';
+import { type Key, KeyRing, NO_KEYS } from './cipher.ts';
 import { parseKeys } from './key-file.ts';
 import type { Log } from './log.ts';
 import { openLog } from './open.ts';
@@ -44,6 +45,7 @@ const counts = {
   restartsAtOpening: 0,
   full: 0,
   keys: 0,
+  reencrypted: 0,
   faults: 0,
 };
 
@@ -63,7 +65,10 @@ class CrashRun {
   /** Whether a one-time disk fault has been injected, and whether the log has reported it. */
   #faulty = false;
   #failed = false;
-  readonly #keyLines: string[] = [];
+  /** The keys for the next start, and those that were added since the last one. */
+  #known: Key[] = [];
+  #ring = NO_KEYS;
+  #reencrypting: Promise<void> | null = null;
   maxSegments = 0;
 
   constructor(random: Prng) {
@@ -90,13 +95,32 @@ class CrashRun {
 
   /** Enables encryption at a random point, and then rotates the key occasionally. */
   #keys(): KeyRing {
-    if (this.#random.chance(0.2)) {
-      const digits = this.#random.uint32().toString(16).padStart(8, '0');
-      this.#keyLines.unshift(`key-${this.#keyLines.length} ${digits.repeat(8)}`);
-      counts.keys++;
+    if (this.#random.chance(0.2)) this.#addKey();
+    this.#ring = new KeyRing(this.#known);
+    return this.#ring;
+  }
+
+  #addKey(): void {
+    const digits = this.#random.uint32().toString(16).padStart(8, '0');
+    this.#known.unshift(...parseKeys(`key-${this.#random.below(2)} ${digits.repeat(8)}`, 'keys'));
+    counts.keys++;
+  }
+
+  /** Leaves one key in the key file: a new one, or an earlier one. */
+  #replaceKey(): void {
+    if (this.#random.chance(0.7)) this.#addKey();
+    else this.#known.reverse();
+    this.#ring.rotate([this.#known[0]]);
+  }
+
+  async #reencrypt(): Promise<void> {
+    const files = this.#random.chance(0.5) ? this.log.encrypted : this.#snapshots;
+    try {
+      if (await files?.reencryptNext()) counts.reencrypted++;
+    } catch (error) {
+      assert.match(String((error as { code?: string }).code), /^(EIO|ENOSPC)$/, error as Error);
     }
-    if (this.#keyLines.length === 0) return NO_KEYS;
-    return new KeyRing(parseKeys(this.#keyLines.join('\n'), 'keys'));
+    this.#reencrypting = null;
   }
 
   #successor(): SimulatedDisk {
@@ -146,6 +170,9 @@ class CrashRun {
     const what = this.#random.below(100);
     if (this.#random.chance(0.002)) this.#fail();
     if (this.#failed) return;
+    if (this.#ring.encrypts && this.#random.chance(0.01)) this.#replaceKey();
+    if (this.#reencrypting !== null) this.disk.step();
+    else if (this.#ring.lacksAny(this.#ring.loaded)) this.#reencrypting = this.#reencrypt();
     if (what < 40 && !this.#fetching) this.#persist(log);
     else if (what < 90) this.disk.step();
     else if (what < 94) log.idle();
@@ -178,11 +205,14 @@ class CrashRun {
   async crash(): Promise<void> {
     counts.crashes++;
     counts.recycled += this.log.statistics.recycledSegments;
+    const needed = [...this.log.encrypted.neededKeys, ...(this.#snapshots?.neededKeys ?? [])];
+    this.#known = this.#known.filter(({ fingerprint }) => needed.includes(fingerprint));
     const next = this.#successor();
     // The old process is dead. Its log is closed only to release its timers.
     this.disk.die();
     await this.log.close();
     await this.#snapshots?.close();
+    await this.#reencrypting;
     this.disk = next;
     this.disk.capacityBytes = LARGE_BYTES;
   }
@@ -300,6 +330,8 @@ class CrashRun {
     }
     assertDescribed(recovered, found);
     const newest = snapshots.files.at(-1);
+    assert.deepEqual(snapshots.damaged, []);
+    for (const { index } of snapshots.files) snapshots.check(index);
     let match: Model | null = null;
     for (const prefix of prefixes(this.#model, this.#requests, this.#durable)) {
       const candidate = opened(prefix, newest);

@@ -22,8 +22,6 @@ export function isDamage(error: unknown): error is Error & { readonly code: stri
   return error instanceof Error && 'code' in error && DAMAGE_CODES.has(error.code);
 }
 
-const KEEP_KEY_IDS = 'Restore the old key under that id, and give the new key a different id.';
-
 /** Durable log data no longer matches what was written. */
 export class LogCorruptionError extends Error {
   readonly code = 'LOG_CORRUPT';
@@ -118,25 +116,10 @@ export class KeyWrongError extends Error {
   constructor(file: string, keyId: string) {
     super(
       `${file} cannot be decrypted: key ${keyId} in the key file is not the key that encrypted it. ` +
-        `${KEEP_KEY_IDS} Nothing was changed.`,
+        'Add the old key to the key file under any unused id. Nothing was changed.',
     );
     this.name = 'KeyWrongError';
     this.file = file;
-    this.keyId = keyId;
-  }
-}
-
-/** The reloaded key file has a different key under an existing id. */
-export class KeyChangedError extends Error {
-  readonly code = 'KEY_CHANGED';
-  readonly keyId: string;
-
-  constructor(keyId: string) {
-    super(
-      `key ${keyId} in the key file has changed, so data encrypted with the old key would be ` +
-        `unreadable after a restart. ${KEEP_KEY_IDS}`,
-    );
-    this.name = 'KeyChangedError';
     this.keyId = keyId;
   }
 }

@@ -8,6 +8,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
+import { promisify } from 'node:util';
 import { takeLock } from './lock.ts';
 
 export interface DiskSpace {
@@ -58,6 +59,8 @@ export interface Files {
     done: (error: Error | null) => void,
   ): void;
   createAsync(path: string): Promise<number>;
+  /** Closes a file from {@link openUncached}. If the file has no name left, this frees its blocks, which takes long. */
+  closeAsync(file: number): Promise<void>;
   /** Fills into[0, length) from `position`; resolves to the bytes read, fewer only at the end. */
   readAsync(file: number, into: Uint8Array, length: number, position: number): Promise<number>;
   writeAsync(file: number, bytes: Uint8Array, length: number, position: number): Promise<void>;
@@ -157,6 +160,7 @@ export const nodeFiles: Files = {
       });
     });
   },
+  closeAsync: promisify(fs.close),
   readAsync: readAll,
   writeAsync: writeAll,
   syncAsync,

@@ -87,10 +87,9 @@ test('an invalid key file changes nothing and is reported once', () => {
   const file = path.join(directory, 'keys');
   fs.writeFileSync(file, LINE_A);
   const keys = new KeyFile({ ...QUIET, file, onError: ({ message }) => reported.push(message) });
-  const changed = LINE_A.replace('0a', '0c');
   for (const [content, reason] of [
     ['', 'no key'],
-    [`${LINE_B}\n${changed}`, 'key key-a in the key file has changed'],
+    [`${LINE_B}\n${LINE_B}`, 'repeats the key id'],
   ]) {
     fs.writeFileSync(file, content);
     keys.poll();

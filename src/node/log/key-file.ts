@@ -1,11 +1,12 @@
 /**
  * Loads the encryption key file (format: `#base/key-file.ts`) and reloads it every few seconds. The first key encrypts
- * new files; the others only decrypt. To rotate, add a new first line. An old line can be removed once no file uses its
- * key. An invalid key file never replaces the loaded keys.
+ * new files; the others only decrypt. To rotate, add a new first line. A removed key stays in memory.
+ * An invalid key file never replaces the loaded keys.
  */
 import { createSecretKey } from 'node:crypto';
 import fs from 'node:fs';
 import { readKeyLines } from '#base/key-file.ts';
+import { keyFingerprint } from '#protocol/auth/key-fingerprint.ts';
 import { type Key, KeyRing } from './cipher.ts';
 import { KeyFileError } from './errors.ts';
 
@@ -16,6 +17,8 @@ export interface KeyFileOptions {
   readonly onRotated: (keyId: string) => void;
   /** Called if the file becomes unusable, but not again for the same error. The loaded keys are unchanged. */
   readonly onError: (error: Error) => void;
+  /** Called after each successful check of the file. */
+  readonly onPolled?: () => void;
 }
 
 /** A key file that is reloaded when it changes. Construct it, call {@link start}, and use `ring`. */
@@ -47,7 +50,7 @@ export class KeyFile {
   poll(): void {
     const { file, onRotated, onError } = this.#options;
     const { ring } = this;
-    const before = ring.currentId;
+    const [before] = ring.listed;
     try {
       const content = fs.readFileSync(file, 'utf8');
       if (content !== this.#content) ring.rotate(parseKeys(content, file));
@@ -59,7 +62,8 @@ export class KeyFile {
       return;
     }
     this.#lastError = '';
-    if (ring.currentId !== before) onRotated(ring.currentId);
+    if (ring.listed[0] !== before) onRotated(ring.currentId);
+    this.#options.onPolled?.();
   }
 }
 
@@ -70,5 +74,6 @@ export function parseKeys(content: string, file: string): Key[] {
   return keys.map(({ id, digits }) => ({
     id,
     secret: createSecretKey(Buffer.from(digits, 'hex')),
+    fingerprint: keyFingerprint(id, Buffer.from(digits, 'hex')),
   }));
 }

@@ -33,6 +33,7 @@ import type { LogOptions } from './options.ts';
 import { readEntries, readEntriesAsync } from './reading/entries.ts';
 import { ReadAhead } from './reading/read-ahead.ts';
 import type { RecoveredSegments } from './recovery.ts';
+import { EncryptedSegments } from './reencryption/segments.ts';
 import { RetainedSegments } from './retention/segments.ts';
 import type { Segment } from './segment.ts';
 import { SegmentSupply } from './segment-supply.ts';
@@ -81,6 +82,7 @@ interface Step {
 }
 
 export class Log implements Disk, FeedLog {
+  readonly encrypted: EncryptedSegments;
   readonly #options: CompleteLogOptions;
   readonly #files: Files;
   readonly #hardStates: HardStateFile;
@@ -114,6 +116,7 @@ export class Log implements Disk, FeedLog {
   readonly #written = (error: Error | null): void => this.#stepDone(error);
   #whenWritten: (() => void) | null = null;
   #markWanted = false;
+  #rollWanted = false;
   readonly #accepted: AcceptedLog;
 
   #idleTimer: NodeJS.Timeout | undefined;
@@ -162,6 +165,16 @@ export class Log implements Disk, FeedLog {
       spares,
     );
     this.#retained = new RetainedSegments(options, this.#supply, this.#index);
+    this.encrypted = new EncryptedSegments(options, {
+      segments: this.#segments,
+      supply: this.#supply,
+      retained: this.#retained,
+      isOpen: () => this.#state === 'open',
+      sealTail: () => {
+        this.#rollWanted = true;
+        if (this.#state === 'open') this.#start();
+      },
+    });
     this.#supply.prepare();
     // Finish any segment drop or restart that a crash interrupted.
     this.dropBefore(this.#index.firstIndex);
@@ -299,7 +312,9 @@ export class Log implements Disk, FeedLog {
    */
   dropBefore(index: number): void {
     if (this.#state !== 'open' && this.#state !== 'closing') return;
-    const ordinal = this.#index.segmentOf(index, this.#tail.header.ordinal);
+    // Recovery needs a batch, so the segment before a tail without a durable batch must stay.
+    const last = this.#tail.header.ordinal - (this.#position === SEGMENT_HEADER_BYTES ? 1 : 0);
+    const ordinal = this.#index.segmentOf(index, last);
     const count = ordinal - this.#segments[0].header.ordinal;
     if (count === 0) return;
     for (const segment of this.#segments.splice(0, count)) {
@@ -331,6 +346,7 @@ export class Log implements Disk, FeedLog {
     clearInterval(this.#housekeeping);
     this.#supply.wake();
     await this.#allWritten();
+    await this.encrypted.idle;
     await this.#supply.close();
     this.#state = 'closed';
     for (const segment of this.#segments) this.#files.close(segment.file);
@@ -401,6 +417,7 @@ export class Log implements Disk, FeedLog {
 
   /** Encodes the next write. Returns null if there is nothing to write or no space for it. */
   #next(): Step | null {
+    if (this.#rollWanted && this.#roll()) return this.#encode(true);
     if (this.#queue.length === 0) {
       const mark = this.#markWanted && this.#unmarked && (this.#tailFreeBytes > 0 || this.#roll());
       this.#markWanted = false;
@@ -469,6 +486,7 @@ export class Log implements Disk, FeedLog {
 
   /** Switches to the next segment. Returns false if it is not ready. */
   #roll(): boolean {
+    this.#rollWanted = false;
     const next = this.#supply.take();
     if (next === null) return false;
     this.#segments.push(next);
@@ -551,12 +569,12 @@ export class Log implements Disk, FeedLog {
       const { view, length, paddedLength, recordCount } = this.#encoder;
       this.#index.startBatch(this.#tail.header.ordinal, this.#position, this.#position, length);
       visitRecords(view, 0, recordCount, this.#index);
+      this.#position += paddedLength;
       if (this.#restarting) {
         this.#retained.clear();
         this.dropBefore(this.#index.firstIndex);
       }
       this.#restarting = false;
-      this.#position += paddedLength;
       this.#sequence++;
       this.#unmarked = recordCount > 0;
       this.#busy = true;

@@ -12,6 +12,7 @@
  */
 import { randomInt } from 'node:crypto';
 import type { DiskSpace } from './files.ts';
+import type { SegmentHeader } from './format.ts';
 import {
   createSegment,
   recycleSegment,
@@ -60,6 +61,8 @@ export class SegmentSupply {
   heldBytes = 0;
   /** The size of the released segments that are not yet recycled or removed. */
   releasedBytes = 0;
+  /** The headers that the next segment may have on disk. */
+  coming: readonly SegmentHeader[] = [];
   readonly #options: SupplyOptions;
   #generation: number;
   #next: Segment | null = null;
@@ -92,6 +95,13 @@ export class SegmentSupply {
     this.#spares = [...spares];
   }
 
+  /** The headers of the dropped segments that may still have their segment names. */
+  get leaving(): readonly SegmentHeader[] {
+    return this.#retired
+      .filter(({ wasRetained }) => !wasRetained)
+      .map(({ segment }) => segment.header);
+  }
+
   /** The number of segments recycled since the log was opened. */
   get recycled(): number {
     return this.#recycled;
@@ -119,6 +129,7 @@ export class SegmentSupply {
   take(): Segment | null {
     const next = this.#next;
     if (next === null) return null;
+    this.coming = [];
     this.#next = null;
     this.prepare();
     return next;
@@ -194,6 +205,11 @@ export class SegmentSupply {
         sizeBytes: segmentBytes,
         cipher: keys.newCipher(),
       };
+      // A failed attempt may have left its file under the final name.
+      const others = this.coming.filter(
+        ({ cipher }) => cipher?.fingerprint !== header.cipher?.fingerprint,
+      );
+      this.coming = [...others, header];
       if (spare === undefined) {
         this.#next = await createSegment(this.#options, header, onProgress);
         // An estimate until the next measurement.
@@ -202,6 +218,7 @@ export class SegmentSupply {
         this.#next = await recycleSegment(this.#options, spare, header);
         this.#recycled++;
       }
+      this.coming = [header];
       this.#ordinal++;
       this.#setFull(false);
       this.wake();

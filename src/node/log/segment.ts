@@ -104,7 +104,7 @@ export function fillSegment(files: Files, file: number, header: SegmentHeader): 
   files.write(file, encodeSegmentHeader(header), SEGMENT_HEADER_BYTES, 0);
 }
 
-function writeHeader(files: Files, file: number, header: SegmentHeader): Promise<void> {
+export function writeHeader(files: Files, file: number, header: SegmentHeader): Promise<void> {
   const bytes = files.allocate(SEGMENT_HEADER_BYTES);
   bytes.set(encodeSegmentHeader(header));
   return files.writeAsync(file, bytes, SEGMENT_HEADER_BYTES, 0);

@@ -19,11 +19,7 @@ import type {
 import type { Answer, Refusal } from '#node/admin/handler.ts';
 import type { InitialSnapshotStore } from '#node/admin/member-admin.ts';
 import { countTransientBytes } from '#service/gc/collect.ts';
-import {
-  openSnapshots,
-  type SnapshotDirectory,
-  type SnapshotOptions,
-} from '#node/log/snapshot/files.ts';
+import type { SnapshotDirectory } from '#node/log/snapshot/files.ts';
 import type { FrameSink } from '#node/log/snapshot/sink.ts';
 import {
   INITIAL_SNAPSHOT_INDEX,
@@ -40,8 +36,7 @@ const MAX_PENDING_BYTES = 8 << 20;
 const DISK_PAUSE_MS = 5;
 
 export interface InitialSnapshotOptions {
-  /** The folder and write options of the snapshot. */
-  readonly storage: SnapshotOptions;
+  readonly files: SnapshotDirectory;
   readonly memberId: string;
   /** '' if the member does not know its cluster ID yet. */
   readonly clusterId: string;
@@ -71,10 +66,10 @@ export class InitialSnapshotFiles implements InitialSnapshotStore {
   /** Serializes the processing of pieces. */
   #taking: Promise<unknown> = Promise.resolve();
 
-  /** Throws a system error, or an error if an encryption key is missing. */
+  /** Throws a system error. */
   constructor(options: InitialSnapshotOptions) {
     this.#options = options;
-    this.#files = openSnapshots(options.storage);
+    this.#files = options.files;
     this.#held = this.#find();
   }
 

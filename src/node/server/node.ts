@@ -165,7 +165,7 @@ export class Node implements AdminNode {
     this.#initialSnapshots = this.everFormed
       ? null
       : new InitialSnapshotFiles({
-          storage: this.#storage.initialSnapshotOptions,
+          files: this.#storage.openInitialSnapshots(),
           memberId: this.memberId,
           clusterId: this.clusterId,
           shard: this.shard,
@@ -216,6 +216,10 @@ export class Node implements AdminNode {
     const when = (files: TlsFiles | null): string =>
       files === null ? '' : new Date(files.current.notAfterMs).toISOString();
     return { clientNotAfter: when(this.#clientTls), peerNotAfter: when(this.#peerTls) };
+  }
+
+  get neededKeys(): readonly string[] {
+    return this.#storage.keys?.needed ?? [];
   }
 
   get quorum(): boolean {
@@ -328,6 +332,7 @@ export class Node implements AdminNode {
   async stop(signal: string): Promise<void> {
     if (this.isStopping) return;
     this.isStopping = true;
+    this.#storage.keys?.freeze();
     this.#logger.info({ signal }, 'stopping');
     const { member } = this;
     if (member?.state === 'primary' && member.raft.membership.voters.length > 1) {

@@ -14,9 +14,8 @@ import type { AdminNode } from '#node/admin/member-admin.ts';
 import { SyncMedian } from '#node/admin/metrics/sync-median.ts';
 import type { Options } from '#protocol/config/options.ts';
 import type { IoPath } from '#node/io/transport.ts';
-import { NO_KEYS } from '#node/log/cipher.ts';
+import { type EncryptedFiles, NO_KEYS } from '#node/log/cipher.ts';
 import type { Files } from '#node/log/files.ts';
-import { KeyFile } from '#node/log/key-file.ts';
 import type { Log } from '#node/log/log.ts';
 import { openLog, reserveFor } from '#node/log/open.ts';
 import {
@@ -24,16 +23,14 @@ import {
   moveSnapshots,
   openSnapshots,
   type SnapshotDirectory,
-  type SnapshotOptions,
 } from '#node/log/snapshot/files.ts';
 import { snapshotOf } from '#node/log/snapshot/format.ts';
 import type { Membership } from '#node/raft/membership.ts';
 import type { Recovered } from '#node/raft/raft.ts';
 import { optimizeEarlyIfBusy } from './compiler-tuning.ts';
 import { newestSnapshot } from '#node/shard/snapshots/restore.ts';
+import { EncryptionKeys } from './encryption-keys.ts';
 import { logFilesOf } from './log-files.ts';
-
-const KEY_FILE_RELOAD_MS = 5000;
 
 /** The disk belongs to a shard, but its log or its initial snapshot is missing. */
 class LogLostError extends Error {
@@ -75,11 +72,13 @@ export class Storage {
   readonly #clock: Clock;
   readonly #events: StorageEvents;
   /** Null if data is written unencrypted. */
-  readonly #keyFile: KeyFile | null;
+  readonly keys: EncryptionKeys | null;
   readonly #ioPath: IoPath;
   /** Null until the first use. */
   #logFiles: Files | null = null;
   #opened: OpenedStorage | null = null;
+  /** The folder of the initial snapshot; null once the disk belongs to a shard. */
+  #seed: SnapshotDirectory | null = null;
   /** The only snapshot was verified while it was uploaded. */
   #isVerified = false;
 
@@ -91,15 +90,10 @@ export class Storage {
     this.#logger = log;
     this.#clock = clock;
     this.#events = events;
-    this.#keyFile =
+    this.keys =
       encryptionKeyFile === ''
         ? null
-        : new KeyFile({
-            file: encryptionKeyFile,
-            reloadMs: KEY_FILE_RELOAD_MS,
-            onRotated: (keyId) => log.info({ keyId }, 'encryption key rotated'),
-            onError: (error) => log.error({ reason: error.message }, 'encryption keys unusable'),
-          });
+        : new EncryptionKeys(encryptionKeyFile, log, () => this.#openFiles);
   }
 
   /** Null before {@link open}. */
@@ -133,14 +127,15 @@ export class Storage {
     );
   }
 
-  /** The folder and write options of the initial snapshot. */
-  get initialSnapshotOptions(): SnapshotOptions {
-    return {
+  /** Opens the folder of the initial snapshot. Throws a system error, or an error if an encryption key is missing. */
+  openInitialSnapshots(): SnapshotDirectory {
+    this.#seed = openSnapshots({
       directory: this.#seedDirectory,
       files: this.#files,
-      keys: this.#keyFile?.ring ?? NO_KEYS,
+      keys: this.keys?.ring ?? NO_KEYS,
       reserveBytes: reserveFor(this.#options.segmentBytes),
-    };
+    });
+    return this.#seed;
   }
 
   /**
@@ -162,6 +157,7 @@ export class Storage {
 
   /** Deletes an uploaded initial snapshot that is not needed. */
   dropInitialSnapshot(): void {
+    this.#seed = null;
     const directory = this.#seedDirectory;
     if (!existsSync(directory)) return;
     const names = readdirSync(directory);
@@ -180,8 +176,7 @@ export class Storage {
 
   /** Opens or creates the log and the snapshot folder. Rejects with the errors of {@link openLog}. */
   async open(): Promise<OpenedStorage> {
-    const keys = this.#keyFile?.ring ?? NO_KEYS;
-    this.#keyFile?.start();
+    const keys = this.keys?.ring ?? NO_KEYS;
     const snapshots = openSnapshots({
       directory: this.#snapshotDirectory,
       files: this.#reportingFiles,
@@ -233,7 +228,6 @@ export class Storage {
 
   /** Syncs and closes the storage. */
   async close(): Promise<void> {
-    this.#keyFile?.stop();
     await this.#opened?.snapshots.close();
     await this.#opened?.log.close();
   }
@@ -247,6 +241,10 @@ export class Storage {
     } catch {
       return true;
     }
+  }
+
+  get #openFiles(): readonly EncryptedFiles[] {
+    return [this.log?.encrypted, this.#opened?.snapshots, this.#seed].flatMap((one) => one ?? []);
   }
 
   get #files(): Files {

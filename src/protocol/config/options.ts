@@ -199,7 +199,7 @@ const ENGINE = {
   encryptionKeyFile: textOption({
     default: '',
     description:
-      'File with the keys that encrypt the transaction log and snapshots on disk (AES-256-GCM), one `<keyId> <64 hexadecimal digits>` on each line. The first key encrypts new files, even if it was added after startup; the others only decrypt. Empty disables encryption.',
+      'File with the keys that encrypt the transaction log and snapshots on disk (AES-256-GCM), one `<keyId> <64 hexadecimal digits>` on each line. The first key encrypts new files, even if it was added after startup; the others only decrypt. If a key is removed, a running member re-encrypts the files that use it. Empty disables encryption.',
   }),
   ioThreads: numberOption({
     unit: 'count',

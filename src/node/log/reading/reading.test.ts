@@ -15,7 +15,9 @@ import { type Files, nodeFiles } from '#node/log/files.ts';
 import { openLog } from '#node/log/open.ts';
 
 const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
-const KEYS = new KeyRing([{ id: 'one', secret: createSecretKey(randomBytes(32)) }]);
+const KEYS = new KeyRing([
+  { id: 'one', fingerprint: 'one:1', secret: createSecretKey(randomBytes(32)) },
+]);
 
 function newDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-reading-'));

@@ -59,6 +59,18 @@ export class RetainedSegments {
     return this.#retained[0]?.firstIndex ?? Infinity;
   }
 
+  get segments(): readonly Segment[] {
+    return this.#retained.map(({ segment }) => segment);
+  }
+
+  /** Replaces a segment with a copy. Reads in progress start again. */
+  replace(old: Segment, segment: Segment): void {
+    const at = this.segments.indexOf(old);
+    this.#indexes.delete(this.#retained[at]);
+    this.#retained[at] = { ...this.#retained[at], segment };
+    this.sizeBytes += segment.header.sizeBytes - old.header.sizeBytes;
+  }
+
   /** Takes the log's oldest segment. `span` is null if the log has no entry in it. */
   add(segment: Segment, span: SegmentSpan | null): void {
     if (span === null || this.#wantedBytes === 0) {
@@ -91,14 +103,26 @@ export class RetainedSegments {
   async read(from: number, toExclusive: number, maxBytes: number): Promise<Entry[]> {
     const retained = this.#retained.find(({ lastIndex }) => from <= lastIndex);
     if (retained === undefined || from < retained.firstIndex) return [];
+    const entries = await this.#read(retained, from, toExclusive, maxBytes);
+    return this.#retained.includes(retained)
+      ? entries
+      : await this.read(from, toExclusive, maxBytes);
+  }
+
+  /** The result is valid only if the segment has not been released or replaced meanwhile. */
+  async #read(
+    retained: Retained,
+    from: number,
+    toExclusive: number,
+    maxBytes: number,
+  ): Promise<Entry[]> {
     try {
       const index = await this.#indexOf(retained);
       if (index === null || !this.#retained.includes(retained)) return [];
       // A later segment may have truncated entries that are still in this file.
       const end = Math.min(toExclusive, retained.lastIndex + 1);
       const { files } = this.#location;
-      const entries = await readEntriesAsync(files, [retained.segment], index, from, end, maxBytes);
-      return this.#retained.includes(retained) ? entries : [];
+      return await readEntriesAsync(files, [retained.segment], index, from, end, maxBytes);
     } catch (error) {
       // The file of a released segment may be closed or reused.
       if (!this.#retained.includes(retained)) return [];

@@ -12,7 +12,7 @@
  */
 import path from 'node:path';
 import { SpareBuffers } from '#service/gc/spare-buffers.ts';
-import { type KeyRing, NO_KEYS } from '#node/log/cipher.ts';
+import { type EncryptedFiles, fingerprintsOf, type KeyRing, NO_KEYS } from '#node/log/cipher.ts';
 import { SnapshotDamagedError, SnapshotGoneError } from '#node/log/errors.ts';
 import { type Files, nodeFiles } from '#node/log/files.ts';
 import { TEMPORARY_SUFFIX } from '#node/log/segment.ts';
@@ -26,10 +26,12 @@ import {
   readInSlices,
   SLICES_BUFFER_BYTES,
 } from './reader.ts';
-import { FrameSink } from './sink.ts';
+import { FrameSink, type SinkOptions } from './sink.ts';
 
 /** An empty file of this name records that a read has found damage. */
 const DAMAGE_MARKER = 'damage-found';
+/** How often a copy that waits for the disk checks its sink. */
+const COPY_POLL_MS = 1000;
 
 export interface SnapshotOptions {
   /** Created if missing. */
@@ -71,13 +73,16 @@ export function openSnapshots(options: SnapshotOptions): SnapshotDirectory {
   files.syncDirectory(directory);
   const found: SnapshotFile[] = [];
   const damaged: DamagedSnapshot[] = [];
+  const keysByPath = new Map<string, readonly string[]>();
   for (const name of files.list(directory)) {
     const filePath = path.join(directory, name);
     if (isTemporarySnapshot(name)) files.remove(filePath);
     const identity = snapshotOf(name);
     if (identity === null) continue;
     try {
-      const reading = openReading(complete, filePath, identity);
+      const reading = openReading(complete, filePath, identity, (header) => {
+        keysByPath.set(filePath, fingerprintsOf([header]));
+      });
       files.close(reading.file);
       found.push({ ...identity, sizeBytes: reading.header.contentBytes });
     } catch (error) {
@@ -86,7 +91,7 @@ export function openSnapshots(options: SnapshotOptions): SnapshotDirectory {
     }
   }
   found.sort((a, b) => a.index - b.index);
-  return new SnapshotDirectory(complete, found, damaged);
+  return new SnapshotDirectory(complete, found, damaged, keysByPath);
 }
 
 /** Returns whether `name` is the temporary name of a snapshot file being written. */
@@ -109,10 +114,13 @@ export function moveSnapshots(from: string, to: string, files: Files = nodeFiles
 }
 
 /** An open snapshot directory. Use {@link openSnapshots} to create one. */
-export class SnapshotDirectory implements SnapshotFiles {
+export class SnapshotDirectory implements SnapshotFiles, EncryptedFiles {
   readonly #options: CompleteOptions;
   #list: readonly SnapshotFile[];
   #damaged: readonly DamagedSnapshot[];
+  /** The fingerprints of the keys that each path may need after a crash, whether or not the file is listed. */
+  readonly #keysByPath: Map<string, readonly string[]>;
+  #isClosed = false;
   readonly #sinks = new Set<FrameSink>();
   /** The indexes of the files that have been fully verified since opening. */
   readonly #verified = new Set<number>();
@@ -130,7 +138,9 @@ export class SnapshotDirectory implements SnapshotFiles {
     options: CompleteOptions,
     list: readonly SnapshotFile[],
     damaged: readonly DamagedSnapshot[],
+    keysByPath: Map<string, readonly string[]>,
   ) {
+    this.#keysByPath = keysByPath;
     this.#options = options;
     this.#list = list;
     this.#damaged = damaged;
@@ -211,7 +221,81 @@ export class SnapshotDirectory implements SnapshotFiles {
     return true;
   }
 
+  get neededKeys(): readonly string[] {
+    return [...[...this.#keysByPath.values()].flat(), ...fingerprintsOf([...this.#sinks])];
+  }
+
+  /** A new snapshot takes priority, because the disk may have space for only one more file. */
+  async reencryptNext(): Promise<boolean> {
+    const [stale] =
+      [...this.#keysByPath].find(([, used]) => this.#options.keys.lacksAny(used)) ?? [];
+    if (stale === undefined || this.#isClosed || this.#sinks.size > 0) return false;
+    const file = this.#list.find((one) => this.#pathOf(one) === stale);
+    if (file !== undefined) await this.#reencrypt(file);
+    // The header of a damaged or obsolete file would also prevent a start.
+    else await this.#serialize(() => this.#removeDurably([stale]));
+    return true;
+  }
+
+  async #reencrypt(file: SnapshotFile): Promise<void> {
+    const { keys } = this.#options;
+    const sink: FrameSink = this.#newSink(file, (_, temporary) =>
+      this.#replace(file, temporary, sink),
+    );
+    const isWanted = (): boolean =>
+      !this.#isClosed &&
+      this.#sinks.size === 1 &&
+      this.#list.includes(file) &&
+      !keys.lacksAny(fingerprintsOf([sink]));
+    try {
+      let copiedBytes = 0;
+      for await (const slice of this.readInSlices(file.index, 0, Infinity)) {
+        if (!isWanted() || sink.error !== null) break;
+        sink.write(slice);
+        copiedBytes += slice.length;
+        while (sink.pendingBytes > 0) await sink.advanced(COPY_POLL_MS);
+      }
+      if (copiedBytes === file.sizeBytes && isWanted()) sink.publish(() => {});
+    } finally {
+      sink.abandon();
+      await sink.finished;
+    }
+    if (sink.error !== null) throw sink.error;
+  }
+
+  /** The rename does not yield, so that no reader combines the header of one file with the frames of the other. */
+  async #replace(file: SnapshotFile, temporary: string, sink: FrameSink): Promise<void> {
+    const { files, directory } = this.#options;
+    if (!this.#list.includes(file)) return await files.removeAsync(temporary);
+    const name = this.#pathOf(file);
+    const old = files.openUncached(name);
+    try {
+      this.#addKey(name, sink);
+      files.rename(temporary, name);
+      this.#closeReading();
+      this.#ahead.forget(name);
+      await files.syncDirectoryAsync(directory);
+      this.#keysByPath.set(name, fingerprintsOf([sink]));
+    } finally {
+      await files.closeAsync(old);
+    }
+  }
+
+  #addKey(name: string, sink: FrameSink): void {
+    this.#keysByPath.set(name, [...(this.#keysByPath.get(name) ?? []), ...fingerprintsOf([sink])]);
+  }
+
   create(index: number, term: number): FrameSink {
+    const sink: FrameSink = this.#newSink({ index, term }, (file, temporary) =>
+      this.#adopt(file, temporary, sink),
+    );
+    return sink;
+  }
+
+  #newSink(
+    { index, term }: Pick<SnapshotFile, 'index' | 'term'>,
+    adopt: SinkOptions['adopt'],
+  ): FrameSink {
     const name = path.join(this.#options.directory, snapshotName(index, term));
     const sink = new FrameSink({
       files: this.#options.files,
@@ -222,7 +306,7 @@ export class SnapshotDirectory implements SnapshotFiles {
       // Each sink has a unique temporary name, because an abandoned sink may still be removing its file.
       temporary: `${name}.${++this.#sinkCount}${TEMPORARY_SUFFIX}`,
       onWritten: () => this.#options.onProgress?.(),
-      adopt: (file, temporary) => this.#serialize(() => this.#adopt(file, temporary, name)),
+      adopt: (file, temporary) => this.#serialize(() => adopt(file, temporary)),
     });
     this.#sinks.add(sink);
     void sink.finished.then(() => this.#sinks.delete(sink));
@@ -297,6 +381,7 @@ export class SnapshotDirectory implements SnapshotFiles {
 
   /** Abandons what is not published, and waits for the disk. */
   async close(): Promise<void> {
+    this.#isClosed = true;
     const finished = [...this.#sinks].map((sink) => {
       sink.abandon();
       return sink.finished;
@@ -313,13 +398,15 @@ export class SnapshotDirectory implements SnapshotFiles {
     return done;
   }
 
-  async #adopt(file: SnapshotFile, temporary: string, name: string): Promise<void> {
+  async #adopt(file: SnapshotFile, temporary: string, sink: FrameSink): Promise<void> {
+    const name = this.#pathOf(file);
     const { files, directory } = this.#options;
     if (this.#list.some(({ index }) => index === file.index)) {
       // The same snapshot was created twice. Keep the existing file, which may be in use by a reader.
       await files.removeAsync(temporary);
       return;
     }
+    this.#addKey(name, sink);
     await files.renameAsync(temporary, name);
     try {
       await files.syncDirectoryAsync(directory);
@@ -337,13 +424,14 @@ export class SnapshotDirectory implements SnapshotFiles {
   }
 
   async #removeAll(paths: readonly string[]): Promise<void> {
-    const { files, directory, onError } = this.#options;
-    try {
-      for (const filePath of paths) await files.removeAsync(filePath);
-      await files.syncDirectoryAsync(directory);
-    } catch (error) {
-      onError?.(error as Error);
-    }
+    await this.#removeDurably(paths).catch((error: Error) => this.#options.onError?.(error));
+  }
+
+  async #removeDurably(paths: readonly string[]): Promise<void> {
+    const { files, directory } = this.#options;
+    for (const filePath of paths) await files.removeAsync(filePath);
+    await files.syncDirectoryAsync(directory);
+    for (const filePath of paths) this.#keysByPath.delete(filePath);
   }
 
   get #markerPath(): string {

@@ -35,17 +35,19 @@ export interface Reading {
   content: Uint8Array;
 }
 
-/** Opens a file and checks its header against its name and length. */
+/** Opens a file and checks its header against its name and length. `onHeader` is called before that check. */
 export function openReading(
   { files, keys }: { readonly files: Files; readonly keys: KeyRing },
   filePath: string,
   identity: { readonly index: number; readonly term: number },
+  onHeader?: (header: SnapshotHeader) => void,
 ): Reading {
   const file = files.open(filePath);
   try {
     const bytes = new Uint8Array(SNAPSHOT_HEADER_BYTES);
     const count = files.read(file, bytes, 0, SNAPSHOT_HEADER_BYTES, 0);
     const header = decodeSnapshotHeader(bytes.subarray(0, count), filePath, keys);
+    onHeader?.(header);
     if (header.index !== identity.index || header.term !== identity.term) {
       const what = `the file was renamed: it is the snapshot of entry ${header.index} of term ${header.term}`;
       throw new SnapshotDamagedError(filePath, 0, what);

@@ -83,6 +83,10 @@ export class FrameSink implements SnapshotSink {
     return this.#options.index;
   }
 
+  get cipher(): SnapshotHeader['cipher'] {
+    return this.#protection.cipher;
+  }
+
   /** The path and a header for the frames written so far; null once the file is being published or discarded. */
   get written(): { readonly path: string; readonly header: SnapshotHeader } | null {
     if (this.#state !== 'open' || this.#error !== null) return null;

@@ -257,6 +257,10 @@ export class SimulatedDisk implements Files {
     return this.#later('create', () => this.create(name));
   }
 
+  closeAsync(file: number): Promise<void> {
+    return this.#later('close', () => this.close(file));
+  }
+
   readAsync(file: number, into: Uint8Array, length: number, position: number): Promise<number> {
     return this.#later('read', () => this.read(file, into, 0, length, position));
   }
