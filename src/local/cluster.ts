@@ -23,8 +23,9 @@ import type { PlannedShard } from '#control/topology/shards.ts';
 import { equalSlotRanges } from '#control/topology/slots.ts';
 import { type ClusterCertificates, ensureCertificates } from './certificates.ts';
 import type { ClusterDefinition } from './definition.ts';
-import { type ClusterFiles, clusterFiles, writeFile } from './files.ts';
+import { type ClusterFiles, clusterFiles } from './files.ts';
 import { type FollowEvent, Following } from './following/following.ts';
+import { KeyFiles } from './manifest/key-files.ts';
 import { loadingTimeMs } from './loading-time.ts';
 import { type BackupSource, sourceOf } from './member-access.ts';
 import { NOTHING_OBSERVED, memberListFor } from './member-list.ts';
@@ -146,6 +147,7 @@ export class LocalClusterError extends Error {
 export class LocalCluster {
   readonly archiving: Archiving;
   readonly following: Following;
+  readonly keys: KeyFiles;
   readonly #options: LocalClusterOptions;
   readonly #files: ClusterFiles;
   #state: LiveState | null = null;
@@ -170,6 +172,7 @@ export class LocalCluster {
     this.#options = options;
     this.#definition = options.definition;
     this.#files = clusterFiles(options.directory, options.definition.name);
+    this.keys = new KeyFiles(this.#files);
     this.archiving = new Archiving(this.#files, (event) => options.onEvent?.(event));
     this.following = new Following({
       files: this.#files,
@@ -272,7 +275,7 @@ export class LocalCluster {
       });
     });
     this.#state = state;
-    if (encryptionKey !== null) writeFile(this.#files.encryptionKey, encryptionKey, 0o600);
+    this.keys.writeForStart(encryptionKey);
     this.#processes = new Processes({
       definition,
       files: this.#files,
@@ -305,6 +308,7 @@ export class LocalCluster {
     }, RENEWAL_CHECK_MS);
     this.#renewal.unref();
     await this.ready();
+    if (!this.#stopping) this.keys.write(encryptionKey);
     if (this.clusterMode && readRecords(this.#files).length === 1) await this.#checkHiddenKeys();
     this.#watchLater();
   }
@@ -315,6 +319,7 @@ export class LocalCluster {
    */
   follow(definition: ClusterDefinition): Promise<void> {
     return this.#serialized(() => {
+      this.keys.write(definition.encryptionKey);
       this.#definition = definition;
       this.#processes?.follow(definition);
       this.#reconciler?.follow(definition);
@@ -547,6 +552,7 @@ export class LocalCluster {
         onEvent?.({ type: 'refused', message: observed.refused });
       }
       this.#refused = observed.refused;
+      this.keys.observe(observed.shards, this.#definition.encryptionKey);
       await this.#run(observed.members);
       progress = await reconciler.advance(observed);
       for (const { name } of isBlocked(observed.shards) ? [] : observed.departed) {

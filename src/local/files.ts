@@ -51,6 +51,7 @@ export const clusterFiles = (directory: string, cluster: string) => {
     pki: join(root, 'pki'),
     backupJobTls: join(root, 'courier'),
     encryptionKey: join(root, 'encryption-key'),
+    removedKeys: join(root, 'encryption-key.removed'),
     recovery: join(root, 'recover'),
     archiver: {
       home: join(root, 'archiver'),

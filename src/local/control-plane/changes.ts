@@ -25,7 +25,7 @@ function startValues(definition: ClusterDefinition): readonly unknown[] {
     [definition.namespace, spec.engine, spec.engineVersion, spec.clusterMode],
     [spec.durability, spec.reads, spec.asyncLossBoundMs, spec.ioPath],
     [keyMemoryBytes(definition), spec.resources, spec.transactionLog.resources],
-    [spec.tls.clientAuth, spec.tls.extraNames, clientCertificate, encryptionKey],
+    [spec.tls.clientAuth, spec.tls.extraNames, clientCertificate, encryptionKey === null],
   ];
 }
 
@@ -52,7 +52,8 @@ export function withLiveChanges(
     ...(desired.follow && { follow: desired.follow }),
     ...(desired.pointInTimeRecovery && { pointInTimeRecovery: desired.pointInTimeRecovery }),
   };
-  return { ...running, spec, acl, users, archiveLocation, source, inactive };
+  const encryptionKey = running.encryptionKey && (wanted.encryptionKey ?? running.encryptionKey);
+  return { ...running, spec, acl, users, archiveLocation, source, inactive, encryptionKey };
 }
 
 /** Returns the names of the fields and parts that differ and have an effect. */

@@ -204,6 +204,7 @@ export class ClusterController implements StartedCluster {
       const spec = { ...run.definition.spec, aclName, parameters };
       await run.apply({ ...run.definition, spec, acl, users });
     } else if (needsRestart(run.definition, wanted)) {
+      if (!(await run.prepareRestart(wanted))) return;
       const note = `restarting all members to apply changes to: ${changed}`;
       announce(this.#context, object, { type: 'Normal', reason: 'Restarting', note });
       await this.stop();
@@ -284,6 +285,9 @@ export class ClusterController implements StartedCluster {
     this.#announce(object, 'Normal', 'InactiveFields', ignored);
     this.#announce(object, 'Warning', 'NotAccepted', refusal?.message ?? '');
     this.#announce(object, 'Warning', 'StartFailed', this.#failure);
+    const blocker =
+      this.#wanted && this.#run?.cluster?.keys.restartBlocker(this.#wanted.encryptionKey);
+    this.#announce(object, 'Warning', 'KeyMissing', blocker ?? '');
   }
 
   #announce(object: MemoryCluster, type: EventNote['type'], reason: string, note: string): void {

@@ -98,7 +98,13 @@ export async function removeFolder(files: ClusterFiles, cluster: string): Promis
     'status.json',
     'request.json',
   ]);
-  for (const path of [files.caForClients, files.encryptionKey, files.recovery, files.state]) {
+  for (const path of [
+    files.caForClients,
+    files.encryptionKey,
+    files.removedKeys,
+    files.recovery,
+    files.state,
+  ]) {
     removeFile(path);
   }
   removeIfEmpty(files.root);

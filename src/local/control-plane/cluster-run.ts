@@ -10,6 +10,7 @@ import type { ClusterDefinition } from '#local/definition.ts';
 import { clusterFiles } from '#local/files.ts';
 import { LOOPBACK, PortError } from '#local/ports.ts';
 import { describeRecoveryPoint } from '#control/topology/archive-status.ts';
+import { withLiveChanges } from './changes.ts';
 import { claimFolder, releaseSharedPorts } from './cluster-folder.ts';
 import { announce, type PlaneContext } from './context.ts';
 import { timestamp } from './file-store.ts';
@@ -72,6 +73,16 @@ export class ClusterRun {
   async apply(definition: ClusterDefinition): Promise<void> {
     this.definition = definition;
     await this.cluster?.follow(definition);
+  }
+
+  /** Gives the members the keys of `wanted`, and resolves to true if they could start again with these. */
+  async prepareRestart(wanted: ClusterDefinition): Promise<boolean> {
+    if (this.cluster === null || this.definition.encryptionKey === null) return true;
+    const { encryptionKey } = withLiveChanges(this.definition, wanted);
+    await this.apply({ ...this.definition, encryptionKey });
+    // The periodic reconcile reports the error, and the members' last reports apply.
+    await this.cluster.refresh().catch(() => undefined);
+    return this.cluster.keys.restartBlocker(wanted.encryptionKey) === '';
   }
 
   /** Interrupts the start, if it is in progress, and resolves when all members have exited. */

@@ -84,7 +84,8 @@ async function restartNext({ members: left }: Running, cluster: LocalCluster): P
       })),
   );
   if (next.step === 'done') return { result: 'Done' };
-  if (next.step === 'wait') return { members: left };
+  const keys = cluster.observation?.definition.encryptionKey ?? null;
+  if (next.step === 'wait' || cluster.keys.restartBlocker(keys) !== '') return { members: left };
   const primary = shards.find((shard) => shard.primary?.name === next.member)?.primary;
   if (next.switchover && primary !== undefined) {
     await sendAction(cluster.clientOf(primary.name), switchoverAction(primary));

@@ -299,3 +299,39 @@ test('an archived cluster has a history and past Snapshots, and is restored afte
   await untilPhase('MemoryCluster', 'shop', 'available');
   expect(await call('shop', {}, 'GET', KEY)).toBe('second');
 }, 400_000);
+
+test('a replaced encryption key delays a restart, and loses no data even if the cluster stops at once', async () => {
+  const entry = (digit: string) => ({ data: { key: btoa(`main ${digit.repeat(64)}`) } });
+  const setKey = (digit: string) => plane.store.merge('Secret', 'default', 'keys', entry(digit));
+  await plane.store.create({
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name: 'keys' },
+    ...entry('1'),
+  });
+  await create('MemoryCluster', 'shop', { storage: { encryption: { secretName: 'keys' } } });
+  await untilPhase('MemoryCluster', 'shop', 'available');
+  await call('shop', {}, 'SET', KEY, 'kept');
+  const { removedKeys, encryptionKey } = clusterFiles(directory, 'shop');
+
+  await setKey('2');
+  await vi.waitUntil(() => existsSync(removedKeys), PATIENTLY);
+  await plane.stop();
+  const notes: string[] = [];
+  plane = await LocalControlPlane.open({
+    directory,
+    basePort: 0,
+    onEvent: (_, event) => event.type === 'note' && notes.push(event.message),
+  });
+  await vi.waitUntil(() => !existsSync(removedKeys), PATIENTLY);
+  await untilPhase('MemoryCluster', 'shop', 'available');
+
+  await setKey('3');
+  await change('MemoryCluster', 'shop', { durability: 'async' });
+  await vi.waitUntil(() => notes.some((note) => note.startsWith('restarting all')), PATIENTLY);
+  expect(existsSync(removedKeys)).toBe(false);
+  expect(notes.join('\n')).toContain('the key file lacks an encryption key');
+  await untilPhase('MemoryCluster', 'shop', 'available');
+  expect(readFileSync(encryptionKey, 'utf8')).toBe(`main ${'3'.repeat(64)}`);
+  expect(await call('shop', {}, 'GET', KEY)).toBe('kept');
+});
