@@ -717,6 +717,10 @@ spec:
                   description: The path of the manifest, which lists all files of the backup. Use it in restoreFrom.manifest to restore anywhere.
                   type: string
                   maxLength: 1024
+                encryptionKey:
+                  description: The ID and, if known, a fingerprint of the key that encrypted the backup.
+                  type: string
+                  maxLength: 128
                 rdb:
                   description: The path of the exported RDB file within the backup location.
                   type: string

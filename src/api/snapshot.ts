@@ -113,6 +113,9 @@ export const snapshotStatus = object('The observed state of the Snapshot.', {
       maxLength: 1024,
     },
   ),
+  encryptionKey: text('The ID and, if known, a fingerprint of the key that encrypted the backup.', {
+    maxLength: 128,
+  }),
   rdb: text('The path of the exported RDB file within the backup location.', { maxLength: 1024 }),
   sizeBytes: integer('The total size of all parts in bytes.', { minimum: 0 }),
   size: text('The total size in human-readable form.', word),

@@ -217,7 +217,20 @@ test('routine bases replace expired bases and chains, but not a copy of a base',
   });
 });
 
+test('a key that the archive needs is reported until it is in the key file again', async () => {
+  configure();
+  for (const replacement of ['other-key', 'new-key']) {
+    const line = `${replacement} ${'4'.repeat(64)}\n`;
+    replaceFile(access.encryptionKeyFile, line);
+    await statusWhen(({ missingKeys }) => missingKeys?.includes('new-key') === true);
+    replaceFile(access.encryptionKeyFile, `${NEW_KEY}${OLD_KEY}renamed-${line}`);
+    await statusWhen(({ missingKeys }) => missingKeys?.length === 0);
+    await caughtUp();
+  }
+});
+
 test('objects that the current keys cannot read are deleted when they expire', async () => {
+  configure({ retentionMs: 1, baseIntervalMs: 1 });
   const { base } = await statusWhen(() => true);
   const before = (await loadTimeline(await openArchive())).chainIds;
   replaceFile(access.encryptionKeyFile, `third ${'3'.repeat(64)}\n`);
@@ -228,4 +241,5 @@ test('objects that the current keys cannot read are deleted when they expire', a
   ];
   await expect.poll(remains, { timeout: 45_000 }).toEqual([]);
   await caughtUp();
+  await statusWhen(({ missingKeys }) => missingKeys?.length === 0);
 });

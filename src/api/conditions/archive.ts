@@ -22,6 +22,10 @@ export const ARCHIVE_HEALTHY = {
       'The archiver cannot read the log or write to the backup location. It keeps retrying.',
       'Fix the error in the message before the members have written `pointInTimeRecovery.logRetention` of log.',
     ],
+    KeyMissing: [
+      'Some times cannot be restored, because the Secret of `backups.encryption` is missing or lacks a key that the archive needs.',
+      'Add the key to the Secret as a further line. If the key is lost, the condition clears when that part of the archive expires.',
+    ],
     ArchiverUnavailable: [
       'The archiver does not run or does not respond.',
       'Fix the error in the message. Check the pod of the Deployment `<cluster>-archiver`, and that network policies ' +

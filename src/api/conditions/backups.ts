@@ -1,7 +1,8 @@
 /** Lists the reasons of the MemoryCluster condition `BackupHealthy`, in the same form as conditions.ts. */
 
 export const BACKUP_HEALTHY = {
-  meaning: 'Automatic snapshots and their copies succeed.',
+  meaning:
+    'Automatic snapshots and their copies succeed, and no backup needs a missing encryption key.',
   reasons: {
     NotConfigured: 'Automatic snapshots are disabled.',
     NotYet: 'The first automatic snapshot is not due yet.',
@@ -22,6 +23,10 @@ export const BACKUP_HEALTHY = {
     NotWhole: [
       'The last verified snapshot is damaged or could not be read.',
       'Fix the error in the message, and create another Snapshot with `verify`. The next automatic snapshot is verified immediately.',
+    ],
+    KeyMissing: [
+      'A Snapshot of the cluster or a part of its log archive cannot be read, because the Secret of `backups.encryption` lacks its key.',
+      'Add the key to the Secret as a further line. If the key is lost, create a new Snapshot and delete those that need it.',
     ],
     CopyFailed: [
       'The last automatic snapshot is complete, but copying it to `backupCopies` failed. The operator makes three attempts.',

@@ -57,6 +57,10 @@ export const SNAPSHOT_CONDITIONS = {
         'The backup failed.',
         'Fix the error in the message, then delete the Snapshot and create it again.',
       ],
+      KeyMissing: [
+        'The backup is complete but cannot be read, because the Secret of `backups.encryption` is missing or lacks its key.',
+        'Add the key to the Secret as a further line. If the key is lost, delete the Snapshot.',
+      ],
       Removing: 'The Snapshot was deleted, and its backup is being removed.',
       RemovalFailed: [
         'The Snapshot was deleted, but its backup cannot be removed. The operator retries every few minutes.',

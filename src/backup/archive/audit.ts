@@ -2,7 +2,7 @@
  * Finds ranges that another program has deleted or altered. It counts the ranges between the bases, and reads each
  * range once after it was written. Damage that changes no modification time goes unnoticed after that.
  */
-import { StoreError } from '#backup/store/store.ts';
+import { StoreError, StoreKeyError } from '#backup/store/store.ts';
 import {
   type Base,
   type Chain,
@@ -141,7 +141,12 @@ export class Audit {
       return null;
     } catch (error) {
       if (!isUnreadable(error)) throw error;
-      return { ...reached, needsKey: error instanceof StoreError && error.code === 'Denied' };
+      const needsKey = error instanceof StoreError && error.code === 'Denied';
+      return {
+        ...reached,
+        needsKey,
+        ...(needsKey && error instanceof StoreKeyError && { keyId: error.keyId }),
+      };
     }
   }
 }

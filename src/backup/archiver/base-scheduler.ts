@@ -42,7 +42,6 @@ export class BaseScheduler {
   readonly #log: Logger;
   readonly #stopping = new AbortController();
   readonly #audit: Audit;
-  #unreadableBases: readonly string[] = [];
   #interruptionDueMs = 0;
   #maintenanceDueMs = 0;
   #baseAllowedMs = 0;
@@ -124,10 +123,7 @@ export class BaseScheduler {
 
   async #reloadBases(): Promise<void> {
     const unreadable: Unreadable[] = [];
-    this.#host.timeline.bases = await loadBases(this.#host.archive, unreadable);
-    this.#unreadableBases = unreadable.flatMap(({ owner }) =>
-      typeof owner === 'string' ? owner : [],
-    );
+    this.#host.timeline.replaceBases(await loadBases(this.#host.archive, unreadable), unreadable);
   }
 
   async #tryMaintenance(): Promise<void> {
@@ -184,11 +180,11 @@ export class BaseScheduler {
     const expired = expiredOf({
       timeline,
       current,
-      unreadable: { bases: this.#unreadableBases, chains: timeline.unreadableChains },
+      unreadable: { bases: timeline.unreadableBases, chains: timeline.unreadableChains },
       retentionMs: config.retentionMs,
       nowMs: Date.now(),
     });
-    timeline.bases = timeline.bases.filter(({ object }) => !expired.bases.includes(object));
+    for (const base of expired.bases) timeline.forgetBase(base);
     await prune(archive, expired, timeline.highest);
     for (const { chain, keepFrom } of expired.ranges)
       if (keepFrom === Infinity) timeline.forget(chain);

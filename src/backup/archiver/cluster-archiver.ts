@@ -107,6 +107,7 @@ export class ClusterArchiver implements SchedulerHost {
       shards: shards.map(({ status }) => status),
       base: coveragesOf(timeline).at(-1)?.base.object ?? '',
       pauseMigrations: running?.awaitsCheckpoints === true,
+      missingKeys: timeline.missingKeys,
       error: errors.find(({ value }) => value !== null)?.value ?? null,
     };
   }

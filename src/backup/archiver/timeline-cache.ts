@@ -1,5 +1,6 @@
 /** Keeps the timeline of the archive in memory, so that the status needs no request to the store. */
-import type { LoadedTimeline } from '#backup/archive/load.ts';
+import type { LoadedTimeline, Unreadable } from '#backup/archive/load.ts';
+import { StoreKeyError } from '#backup/store/store.ts';
 import {
   type Base,
   type Chain,
@@ -17,8 +18,10 @@ export class TimelineCache implements Timeline {
   /** The highest chain number of each shard name, including unreadable chains. */
   readonly highest: Record<string, number>;
   readonly #chains = new Map<string, Chain>();
+  #unreadable: readonly Unreadable[];
 
-  constructor({ bases, chains, chainIds }: LoadedTimeline) {
+  constructor({ bases, chains, chainIds, unreadable }: LoadedTimeline) {
+    this.#unreadable = unreadable;
     this.bases = bases;
     this.highest = highestNumbers(chainIds);
     for (const chain of chains) this.update(chain);
@@ -27,6 +30,31 @@ export class TimelineCache implements Timeline {
 
   get chains(): readonly Chain[] {
     return [...this.#chains.values()];
+  }
+
+  get unreadableBases(): readonly string[] {
+    return this.#unreadable.flatMap(({ owner }) => (typeof owner === 'string' ? owner : []));
+  }
+
+  /** See `ArchiverStatus`. */
+  get missingKeys(): readonly string[] {
+    const errors = this.#unreadable
+      .map(({ error }) => error)
+      .filter((error) => error instanceof StoreKeyError);
+    return [...new Set([...errors, ...this.damage].flatMap(({ keyId }) => keyId ?? []))].sort();
+  }
+
+  replaceBases(bases: readonly Base[], unreadable: readonly Unreadable[]): void {
+    this.bases = bases;
+    this.#unreadable = [
+      ...this.#unreadable.filter(({ owner }) => typeof owner !== 'string'),
+      ...unreadable,
+    ];
+  }
+
+  forgetBase(name: string): void {
+    this.bases = this.bases.filter(({ object }) => object !== name);
+    this.#unreadable = this.#unreadable.filter(({ owner }) => owner !== name);
   }
 
   newestChain(shard: string): Chain | null {
@@ -40,6 +68,9 @@ export class TimelineCache implements Timeline {
 
   forget(chain: ChainId): void {
     this.#chains.delete(keyOf(chain));
+    this.#unreadable = this.#unreadable.filter(
+      ({ owner }) => typeof owner === 'string' || !isSameChain(owner, chain),
+    );
     this.unreadableChains = this.unreadableChains.filter((id) => !isSameChain(id, chain));
   }
 }

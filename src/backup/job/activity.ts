@@ -3,7 +3,7 @@
  * follows only from store traffic and never from a timer, so a task that hangs is silent.
  */
 import type { Report } from '#protocol/backup/task.ts';
-import type { Store } from '#backup/store/store.ts';
+import { keyFieldsOf, type Store } from '#backup/store/store.ts';
 import type { Reporter } from './progress.ts';
 
 const SILENT_MS = 30_000;
@@ -37,7 +37,7 @@ export class Activity {
   watch(store: Store): Store {
     return {
       location: store.location,
-      keyId: store.keyId,
+      ...keyFieldsOf(store),
       create: (name, sizeBytes, content) => store.create(name, sizeBytes, this.#counted(content)),
       read: (name, from) => this.#counted(store.read(name, from)),
       list: (prefix, onSkipped) => store.list(prefix, onSkipped),

@@ -13,7 +13,7 @@ import {
 } from '#protocol/backup/manifest.ts';
 import { manifestName, partName } from '#protocol/backup/names.ts';
 import type { BackupTask, ShardAccess } from '#protocol/backup/task.ts';
-import type { Store } from '#backup/store/store.ts';
+import { keyFieldsOf, type Store } from '#backup/store/store.ts';
 import { forEachLimited } from '#service/concurrency/concurrency.ts';
 import { type Cut, cutShards } from './cut-points.ts';
 import { BackupJobError } from './errors.ts';
@@ -55,7 +55,7 @@ export async function backUp(
   const sources = cluster.shards.map((shard) => new ShardSource(shard, open(shard)));
   try {
     const transferred = await transferShards(sources, store, object, emit, bind !== undefined);
-    const unbound = manifestOf(task, transferred, startedAt, store.keyId);
+    const unbound = manifestOf(task, transferred, startedAt, store);
     const manifest =
       bind === undefined ? unbound : { ...unbound, archive: await bind(unbound.parts) };
     emit({ type: 'backup', object, manifest: await completeBackup(store, object, manifest) });
@@ -106,7 +106,7 @@ function manifestOf(
   task: BackupTask,
   transferred: readonly Transferred[],
   startedAt: string,
-  keyId: string,
+  store: Store,
 ): Manifest {
   const { cluster, backup, source, engineVersion, clusterMode, durability } = task;
   const { name, namespace, clusterId } = cluster;
@@ -117,7 +117,7 @@ function manifestOf(
     cluster: { name, namespace, clusterId, engineVersion, clusterMode, durability },
     startedAt,
     completedAt: new Date().toISOString(),
-    keyId,
+    ...keyFieldsOf(store),
     parts: transferred.map(({ part }) => part),
     ...sumStatistics(transferred.map(({ statistics }) => statistics)),
   };

@@ -4,7 +4,7 @@ import { type Part, totalsOf } from '#protocol/backup/manifest.ts';
 import { copyName, partName } from '#protocol/backup/names.ts';
 import type { CopyTask } from '#protocol/backup/task.ts';
 import { withoutSettings } from '#backup/convert/without-settings.ts';
-import { type Store, StoreError } from '#backup/store/store.ts';
+import { keyFieldsOf, type Store, StoreError } from '#backup/store/store.ts';
 import { SnapshotCorruptError } from '#storage/snapshot/format.ts';
 import { Progress, type Reporter } from './progress.ts';
 import {
@@ -36,7 +36,11 @@ export async function copyBackup(
     return;
   }
   // The copy of a base backup is an ordinary backup, which the archive neither uses nor prunes.
-  const { archive: _archive, ...original } = await readManifest(source, task.manifest);
+  const {
+    archive: _archive,
+    keyFingerprint: _key,
+    ...original
+  } = await readManifest(source, task.manifest);
   const progress = new Progress(emit);
   progress.expect(totalsOf(original.parts).sizeBytes);
   const after = (bytes: number): Promise<void> => Promise.resolve(progress.done(bytes));
@@ -50,7 +54,7 @@ export async function copyBackup(
       throw error instanceof SnapshotCorruptError ? damaged(source, part, error.message) : error;
     }
   }
-  const manifest = { ...original, backup: task.backup, keyId: store.keyId, parts };
+  const manifest = { ...original, backup: task.backup, ...keyFieldsOf(store), parts };
   emit({ type: 'backup', object, manifest: await completeBackup(store, object, manifest) });
   // A failed cleanup of other runs' leftovers must not fail this copy.
   await sweep(store, object, Date.now()).catch(() => undefined);

@@ -12,7 +12,7 @@ import { BackupJobError } from '#backup/job/errors.ts';
 import { sumStatistics } from '#backup/job/manifest-statistics.ts';
 import { Progress, type Reporter } from '#backup/job/progress.ts';
 import { completeBackup, findManifest, sweep } from '#backup/job/stored-backups.ts';
-import { type Store, StoreError } from '#backup/store/store.ts';
+import { keyFieldsOf, type Store, StoreError } from '#backup/store/store.ts';
 import { invariant } from '#base/invariant.ts';
 import { clusterIdsOf } from './open-archives.ts';
 import { type BuiltPart, PartBuilder } from './part-builder.ts';
@@ -38,7 +38,7 @@ export async function replay(
   const object = manifestName(task.cluster, plan.archive.clusterId, task.backup);
   await checkWritable(store, object);
   const built = await buildParts(task, plan, store, object, emit);
-  const manifest = await completeBackup(store, object, manifestOf(task, plan, built, store.keyId));
+  const manifest = await completeBackup(store, object, manifestOf(task, plan, built, store));
   // An overlapping run may have finished first, with another meaning of `latest`.
   const recorded = recordedPlan(task, store, manifest);
   if (!isDeepStrictEqual(recorded, planReport(plan))) emit(recorded);
@@ -94,7 +94,7 @@ function manifestOf(
   task: ReplayTask,
   plan: Plan,
   built: readonly BuiltPart[],
-  keyId: string,
+  store: Store,
 ): Manifest {
   const parts = built.map(({ part }) => part);
   invariant(slotCoverageError(parts) === '', 'a replay supplies every slot exactly once');
@@ -107,7 +107,7 @@ function manifestOf(
     cluster: { ...cluster, clusterMode: cluster.clusterMode || parts.length > 1 },
     startedAt: new Date(plan.timeMs).toISOString(),
     completedAt: new Date().toISOString(),
-    keyId,
+    ...keyFieldsOf(store),
     parts,
     ...sumStatistics(built.map(({ statistics }) => statistics)),
     recovery: { target: task.target, base, cuts: plan.cuts },

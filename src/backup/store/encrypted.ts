@@ -16,11 +16,18 @@ import {
   sealedSizeOf,
 } from './encrypted-format.ts';
 import type { Keys } from './keys.ts';
-import { type ObjectSize, type Store, StoreError, type StoredObject } from './store.ts';
+import {
+  type ObjectSize,
+  type Store,
+  StoreError,
+  type StoredObject,
+  StoreKeyError,
+} from './store.ts';
 
 export class EncryptedStore implements Store {
   readonly location: string;
   readonly keyId: string;
+  readonly keyFingerprint: string;
   readonly #inner: Store;
   readonly #keys: Keys;
 
@@ -29,6 +36,7 @@ export class EncryptedStore implements Store {
     this.#keys = keys;
     this.location = inner.location;
     this.keyId = keys.currentId;
+    this.keyFingerprint = keys.currentFingerprint;
   }
 
   async create(name: string, size: ObjectSize, content: AsyncIterable<Uint8Array>): Promise<void> {
@@ -96,16 +104,16 @@ export class EncryptedStore implements Store {
       throw new StoreError('Failed', `${what}: it was encrypted by a newer version of Holdfast`);
     }
     const { file, byId } = this.#keys;
-    const key = byId.get(parsed.keyId);
-    if (key === undefined) {
-      throw new StoreError('Denied', `${what}: its key ${parsed.keyId} is not in ${file}`);
+    const { keyId } = parsed;
+    // Objects can need two keys with the same ID, and a key file can list both only under different IDs.
+    for (const key of new Set([byId.get(keyId), ...byId.values()])) {
+      const cipher = key === undefined ? null : ObjectCipher.of(name, header, key);
+      if (cipher !== null) return cipher;
     }
-    const cipher = ObjectCipher.of(name, header, key);
-    if (cipher === null) {
-      const why = `the key ${parsed.keyId} in ${file} is not the one that encrypted it, or the object was renamed`;
-      throw new StoreError('Damaged', `${what}: ${why}`);
-    }
-    return cipher;
+    if (!byId.has(keyId))
+      throw new StoreKeyError('Denied', `${what}: its key ${keyId} is not in ${file}`, keyId);
+    const why = `the key ${keyId} in ${file} is not the one that encrypted it, or the object was renamed`;
+    throw new StoreKeyError('Damaged', `${what}: ${why}`, keyId);
   }
 
   #damaged(name: string, at: number): StoreError {

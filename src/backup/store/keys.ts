@@ -2,12 +2,14 @@
 import { createSecretKey, type KeyObject } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { readKeyLines } from '#base/key-file.ts';
+import { fingerprintsIn } from '#protocol/auth/key-fingerprint.ts';
 import { StoreError } from './store.ts';
 
 export interface Keys {
   readonly file: string;
   /** ID of the key that encrypts new objects. */
   readonly currentId: string;
+  readonly currentFingerprint: string;
   readonly byId: ReadonlyMap<string, KeyObject>;
 }
 
@@ -20,5 +22,10 @@ export async function readKeys(file: string): Promise<Keys> {
   const keys = lines.map(
     ({ id, digits }) => [id, createSecretKey(Buffer.from(digits, 'hex'))] as const,
   );
-  return { file, currentId: lines[0].id, byId: new Map(keys) };
+  return {
+    file,
+    currentId: lines[0].id,
+    currentFingerprint: fingerprintsIn(content)[0],
+    byId: new Map(keys),
+  };
 }

@@ -12,6 +12,7 @@ export interface Store {
   readonly location: string;
   /** ID of the key for client-side encryption; '' for none. */
   readonly keyId: string;
+  readonly keyFingerprint?: string;
   /**
    * Creates an object, which becomes visible only when it is complete and durable. Rejects with `Exists` if the name is
    * taken. `content` must yield exactly `size` bytes, unless that is an estimate. It may overwrite a chunk when the
@@ -74,6 +75,24 @@ export class StoreError extends Error {
     super(message, options);
     this.code = code;
   }
+}
+
+/** No key in the key file decrypts an object. The code is `Damaged` if another key has the ID that it names. */
+export class StoreKeyError extends StoreError {
+  readonly keyId: string;
+
+  constructor(code: 'Denied' | 'Damaged', message: string, keyId: string) {
+    super(code, message);
+    this.keyId = keyId;
+  }
+}
+
+/** Returns the fields that identify a store's key in a manifest. */
+export function keyFieldsOf({
+  keyId,
+  keyFingerprint,
+}: Store): Pick<Store, 'keyId' | 'keyFingerprint'> {
+  return { keyId, ...(keyFingerprint && { keyFingerprint }) };
 }
 
 const SEGMENT = /^[A-Za-z0-9_-][A-Za-z0-9._-]*$/;

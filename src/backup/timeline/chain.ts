@@ -108,6 +108,8 @@ export interface Damage {
   readonly timeMs: number;
   /** The range may be intact, but its encryption key is not in the key file. */
   readonly needsKey: boolean;
+  /** The ID of that key, if the range is encrypted. */
+  readonly keyId?: string;
 }
 
 export interface Timeline {

@@ -6,6 +6,8 @@ import type { BackupLocation } from '#api/backups.ts';
 import { withDefaultLocation } from '#api/default-location.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import { type KubeObject, stringAt } from '#kube/object.ts';
+import { fingerprintsIn } from '#protocol/auth/key-fingerprint.ts';
+import { keySecretOf } from './encryption-key.ts';
 import type { BackupJobState } from './job-state.ts';
 import { planSnapshot, type SnapshotPlan } from './plan.ts';
 import type { JobInput, ObservedSnapshot } from './step.ts';
@@ -30,6 +32,8 @@ export interface SnapshotPlatform {
   find(kind: 'MemoryCluster' | 'Snapshot', namespace: string, name: string): KubeObject | undefined;
   /** Returns the value of {@link ObservedSnapshot.unavailable}. */
   whyUnavailable?(cluster: string): string;
+  /** Resolves to the key file in an encryption Secret; '' if either is missing. */
+  readKeyFile(namespace: string, secret: string): Promise<string>;
   observeJob(snapshot: KubeObject, task: SnapshotTask): Promise<SnapshotJob>;
   /** Deletes the Snapshot's jobs, except that of the task `kept`. */
   deleteJobs(snapshot: KubeObject, kept: SnapshotTask | null): Promise<void>;
@@ -51,7 +55,12 @@ export async function reconcileSnapshot(
   const snapshot = parseManifest('Snapshot', object, LENIENT);
   const task = snapshot.ok ? nextTask(snapshot.value) : null;
   const job = task === null ? null : await platform.observeJob(object, task);
-  const observed = observe(platform, object, snapshot, job?.state ?? ABSENT);
+  const { namespace = '' } = object.metadata;
+  const secret = snapshot.ok ? keySecretOf(snapshot.value) : '';
+  const observed = {
+    ...(secret !== '' && { keys: fingerprintsIn(await platform.readKeyFile(namespace, secret)) }),
+    ...observe(platform, object, snapshot, job?.state ?? ABSENT),
+  };
   const now = new Date().toISOString();
   let plan = planSnapshot(observed, now);
   // The finalizer must exist before there is any backup to delete.

@@ -108,11 +108,12 @@ function refused(message: string): ConditionOf<'Ready'> {
 
 /** Extracts the status fields from the backup's manifest, for `kubectl get`. */
 function fieldsOf(object: string, manifest: Manifest): Partial<SnapshotStatus> {
-  const { parts, startedAt, completedAt } = manifest;
+  const { parts, startedAt, completedAt, keyId, keyFingerprint = keyId } = manifest;
   const times = parts.map(({ shardTimeMs }) => shardTimeMs);
   const { records, sizeBytes } = totalsOf(parts);
   return {
     manifest: object,
+    ...(keyId && { encryptionKey: keyFingerprint }),
     sizeBytes,
     size: roundBytes(sizeBytes),
     keys: records,

@@ -12,6 +12,7 @@ import type { EventInput } from '#control/status/event.ts';
 import { exportedCondition, verifiedCondition } from './backup-status.ts';
 import { backUp } from './create.ts';
 import { remove } from './delete.ts';
+import { withKeyCheck } from './encryption-key.ts';
 import { exportRdb } from './export.ts';
 import { COMPLETE } from './step.ts';
 import type { Intent, ObservedSnapshot, JobInput, Step } from './step.ts';
@@ -37,7 +38,8 @@ export function planSnapshot(observed: ObservedSnapshot, now: string): SnapshotP
   const { generation, snapshot } = observed;
   if (!snapshot.ok) return unreadable(observed, now);
   const { spec, status: before, metadata } = snapshot.value;
-  const step = nextStep(observed, snapshot.value, now);
+  const next = nextStep(observed, snapshot.value, now);
+  const step = observed.keys ? withKeyCheck(next, snapshot.value, observed.keys) : next;
   const fields: Partial<SnapshotStatus> = { ...before, ...step.fields };
   const isComplete = fields.completedAt !== undefined;
   const intents: readonly Intent[] = [
@@ -156,6 +158,7 @@ const EVENT_REASONS: ReadonlySet<string> = new Set([
   'Retrying',
   'NoProgress',
   'RemovalFailed',
+  'KeyMissing',
   'Whole',
   'NotWhole',
   'Unreadable',

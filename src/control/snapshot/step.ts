@@ -20,6 +20,8 @@ export interface ObservedSnapshot {
   readonly clusterDomain: string;
   /** Why the platform cannot back up the cluster's members now, as text that follows its name. */
   readonly unavailable?: string;
+  /** The fingerprints of the keys in the Secret of a complete, encrypted backup; otherwise absent. */
+  readonly keys?: readonly string[];
   /** The state of the backup job for the task that `nextTask` returns. */
   readonly backupJob: BackupJobState;
   /** Why the API server rejected the job's objects; '' if it accepted them or none were sent. */

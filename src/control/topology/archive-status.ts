@@ -6,6 +6,7 @@ import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/condit
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { MAX_GAPS } from '#api/point-in-time.ts';
 import type { ArchiveStatus, PointInTimeRecovery, RecoveryPoint } from '#api/point-in-time.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import type { ArchiveReport } from '#protocol/backup/archive-tasks.ts';
 import type { ArchiverStatus } from '#protocol/backup/archiver.ts';
 
@@ -73,7 +74,7 @@ function statusOf({ windows, gaps, lagMs, base }: ArchiverStatus, now: string): 
 }
 
 function conditionOf(
-  { error, gaps, windows, lagMs }: ArchiverStatus,
+  { error, gaps, windows, lagMs, missingKeys = [] }: ArchiverStatus,
   { intervalSeconds }: PointInTimeRecovery,
 ): ArchiveCondition {
   const isLagging = lagMs > intervalSeconds * 1000 + TOLERATED_LAG_MS;
@@ -94,6 +95,10 @@ function conditionOf(
       'ArchiveLagging',
       `the archive is ${Math.round(lagMs / 1000)} s behind`,
     );
+  }
+  if (missingKeys.length > 0) {
+    const message = `the Secret of backups.encryption lacks keys that encrypted a part of the log archive: add ${truncatedList(missingKeys)}`;
+    return archiveCondition('KeyMissing', message);
   }
   return archiveCondition('Archiving', 'the transaction log is being archived');
 }

@@ -8,6 +8,8 @@ import {
   type SnapshotJob,
   type SnapshotPlatform,
 } from '#control/snapshot/controller.ts';
+import { ENCRYPTION_KEY } from '#control/resources/encryption-key.ts';
+import { KEY_CHECK_MS, keySecretOf } from '#control/snapshot/encryption-key.ts';
 import type { SnapshotPlan } from '#control/snapshot/plan.ts';
 import type { JobInput } from '#control/snapshot/step.ts';
 import type { SnapshotTask } from '#control/snapshot/task.ts';
@@ -15,7 +17,7 @@ import type { KubeObject } from '#kube/object.ts';
 import { DEFAULT_BACKUPS } from '#local/backups/location.ts';
 import { asResource } from './admission.ts';
 import type { ClusterController } from './cluster-controller.ts';
-import { announce, type PlaneContext } from './context.ts';
+import { announce, type PlaneContext, readSecrets } from './context.ts';
 import { originOf } from './restore.ts';
 import { LocalSnapshotJob } from './snapshot-job.ts';
 
@@ -29,7 +31,7 @@ export class SnapshotController implements SnapshotPlatform {
   readonly defaultLocation = DEFAULT_BACKUPS;
   readonly #context: SnapshotContext;
   #job: LocalSnapshotJob | null = null;
-  /** The version of the object that needs no further reconcile. */
+  /** The version of the object, and the keys, that need no further reconcile. */
   #idleVersion: string | undefined;
 
   constructor(context: SnapshotContext) {
@@ -38,9 +40,12 @@ export class SnapshotController implements SnapshotPlatform {
 
   async reconcile(snapshot: Snapshot): Promise<void> {
     const { resourceVersion, deletionTimestamp } = snapshot.metadata;
-    if (resourceVersion === this.#idleVersion) return;
+    const secret = keySecretOf(snapshot);
+    const version = `${resourceVersion} ${secret && (await this.readKeyFile('', secret))}`;
+    if (version === this.#idleVersion) return;
     const delayMs = await reconcileSnapshot(this, this.#view(snapshot));
-    if (delayMs === null && deletionTimestamp === undefined) this.#idleVersion = resourceVersion;
+    const isIdle = delayMs === null || delayMs === KEY_CHECK_MS;
+    if (isIdle && deletionTimestamp === undefined) this.#idleVersion = version;
   }
 
   async stop(): Promise<void> {
@@ -60,6 +65,11 @@ export class SnapshotController implements SnapshotPlatform {
   whyUnavailable(cluster: string): string {
     const source = this.#context.clusterNamed(cluster)?.backupSource ?? null;
     return source === null ? 'is not available, or its shards or members are changing' : '';
+  }
+
+  async readKeyFile(_namespace: string, name: string): Promise<string> {
+    const secret = readSecrets(this.#context.store).get(name);
+    return new TextDecoder().decode(secret?.data.get(ENCRYPTION_KEY));
   }
 
   async observeJob(object: KubeObject, task: SnapshotTask): Promise<SnapshotJob> {

@@ -26,6 +26,7 @@ export function backupProgress(snapshot: KubeObject): Progress {
         text: `${ready.message}; the backup starts once a location is set`,
       };
     case 'ClusterNotFound':
+    case 'KeyMissing':
     case 'Refused':
       return { state: 'stuck', text: ready.message };
     case 'Complete':

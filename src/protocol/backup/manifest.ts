@@ -49,6 +49,8 @@ export interface Manifest {
   readonly completedAt: string;
   /** ID of the key that encrypts all parts; '' if they are not encrypted. */
   readonly keyId: string;
+  /** Distinguishes that key from others with the same ID. Version 0.2.0 omits it. */
+  readonly keyFingerprint?: string;
   /** Together, the parts cover every slot exactly once. */
   readonly parts: readonly Part[];
   /**

@@ -40,6 +40,7 @@ export function whyNotDemotable(inputs: FollowInputs): string {
   const blocker = blockerOf(inputs);
   if (blocker !== null) return blocker.message;
   const archive = previous?.conditions.find(({ type }) => type === 'ArchiveHealthy');
-  if (archive?.status === 'True') return '';
+  // `KeyMissing` is reported only while new writes are being archived.
+  if (archive?.status === 'True' || archive?.reason === 'KeyMissing') return '';
   return `the standby needs a healthy archive: ${archive?.message ?? 'archiving has not started'}`;
 }

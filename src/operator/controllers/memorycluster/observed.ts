@@ -219,6 +219,8 @@ export interface ObservedArchiver {
   readonly problem: string;
   /** Why the claim in `spec.backups` cannot hold an archive; '' if it can, or if there is none. */
   readonly claimProblem: string;
+  /** True if the Secret of `backups.encryption` does not exist or has no key file. */
+  readonly lacksKeyFile?: boolean;
 }
 
 /** A Snapshot of the cluster, or the Snapshot that `finalSnapshotName` names. */

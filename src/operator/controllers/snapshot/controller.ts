@@ -9,6 +9,8 @@ import { needsOtherPod } from '#operator/controllers/backup-job/job-state.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import type { OperatorConfig } from '#operator/controllers/memorycluster/observed.ts';
 import { CertificateStore } from '#operator/controllers/memorycluster/security/certificates.ts';
+import { REFERENCED_SECRET_MS, secretText } from '#operator/controllers/secrets.ts';
+import { ENCRYPTION_KEY } from '#control/resources/encryption-key.ts';
 import { podHash, senderReference, taskHash } from '#control/resources/backup-job.ts';
 import type { BackupJobRequest, PodInputs } from '#control/resources/backup-job.ts';
 import {
@@ -59,6 +61,13 @@ export class SnapshotController implements SnapshotPlatform {
     name: string,
   ): KubeObject | undefined {
     return this.#env.caches[kind].get(`${namespace}/${name}`);
+  }
+
+  /** A missing Secret is cached too, because hundreds of Snapshots may name it. */
+  async readKeyFile(namespace: string, name: string): Promise<string> {
+    const { secrets } = this.#env;
+    const secret = await secrets.read(namespace, name, REFERENCED_SECRET_MS, REFERENCED_SECRET_MS);
+    return secretText(secret, ENCRYPTION_KEY);
   }
 
   async observeJob(object: KubeObject, task: SnapshotTask): Promise<SnapshotJob> {

@@ -1,5 +1,6 @@
 /** Tests the plan for a Snapshot at each stage and after each kind of failure. */
 import { expect, test } from 'vitest';
+import { Prng } from '#base/prng.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
 import type { Manifest } from '#protocol/backup/manifest.ts';
@@ -414,3 +415,39 @@ test('an invalid spec is reported in Accepted', () => {
   const broken = observed({ spec: { clusterName: 5 } });
   expect(condition(planSnapshot(broken, NOW), 'Accepted')).toContain('False Invalid');
 });
+
+const KEY_SEED = Number(process.env['KEY_SEED'] ?? Date.now() % 1_000_000);
+
+test.for([
+  ['a fingerprint', { keyId: 'a', keyFingerprint: 'a:11' }, ['a:11', 'renamed:11']],
+  ['only an ID', { keyId: 'a' }, ['a:11', 'a:22']],
+  ['no key', {}, ['a:11', 'renamed:11']],
+] as const)(
+  `a Snapshot that recorded %s is ready exactly while the Secret has its key (KEY_SEED=${KEY_SEED})`,
+  ([, recorded, sufficient]) => {
+    const random = new Prng(KEY_SEED);
+    const result = {
+      type: 'backup',
+      object: OBJECT,
+      manifest: { ...MANIFEST, ...recorded },
+    } as const;
+    const backups = { ...CLAIM, encryption: { secretName: 'keys' } };
+    const begun = { ...planSnapshot(observed(), NOW).status, backups };
+    let { status } = planSnapshot(
+      observed({ status: begun, backupJob: { state: 'done', result } }),
+      LATER,
+    );
+    let [keys, before] = [['a:11'], 'Complete'];
+    for (let step = 0; step < 100; step++) {
+      const planned = planSnapshot({ ...observed({ status }), keys }, LATER);
+      const reason = sufficient.some((key) => keys.includes(key)) ? 'Complete' : 'KeyMissing';
+      expect(condition(planned, 'Ready')).toContain(reason);
+      expect(planned.events.map((event) => event.reason)).toEqual(
+        reason === before ? [] : [reason],
+      );
+      expect(planned.requeueAfterMs).not.toBeNull();
+      [status, before] = [planned.status, reason];
+      keys = ['a:11', 'a:22', 'renamed:11', 'b:33'].filter(() => random.chance(0.3));
+    }
+  },
+);

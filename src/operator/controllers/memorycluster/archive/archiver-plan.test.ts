@@ -263,3 +263,18 @@ test('a shard that is briefly unavailable leaves the archive healthy', () => {
   const planned = plan(withArchiver(archived({}, reported(archived())), { status }), after(1));
   expect(reasonOf(planned.status, 'ArchiveHealthy')).toBe('Archiving');
 });
+
+test.each([{ status: archiverStatus(0, { missingKeys: ['old'] }) }, { lacksKeyFile: true }])(
+  'a key that the archive lacks causes an Event and unhealthy backups until it returns (%#)',
+  (fault) => {
+    const reasons = (observed: Observed): unknown[] =>
+      ['ArchiveHealthy', 'BackupHealthy'].map((type) =>
+        reasonOf(plan(reported(observed), NOW).status, type),
+      );
+    const lacking = withArchiver(archived(), fault);
+    expect(eventsOf(plan(lacking, NOW))).toContain('KeyMissing');
+    expect(reasons(lacking)).toEqual(['KeyMissing', 'KeyMissing']);
+    const { previous } = reported(reported(lacking));
+    expect(reasons({ ...archived(), previous })).toEqual(['Archiving', 'NotConfigured']);
+  },
+);

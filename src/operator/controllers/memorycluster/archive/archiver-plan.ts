@@ -25,6 +25,7 @@ const LASTING_REASONS = [
   'ArchiveLagging',
   'ArchiveGap',
   'ArchiveFailing',
+  'KeyMissing',
   'ArchiverUnavailable',
 ] as const;
 
@@ -93,7 +94,10 @@ export function reportArchive(view: ClusterView, now: string): ArchiveHealth | n
   const { status = null, problem = '' } = archiver ?? {};
   const unavailable = problem === '' ? null : archiveCondition('ArchiverUnavailable', problem);
   const fault = blockerOf(view) ?? unavailable;
-  if (fault === null && status !== null) return archiveHealth(status, settings, previous, now);
+  if (fault === null && status !== null) {
+    const lost = archiver?.lacksKeyFile === true && { missingKeys: ['all of its keys'] };
+    return archiveHealth({ ...status, ...lost }, settings, previous, now);
+  }
   return { status: previous?.pointInTimeRecovery, condition: fault ?? whileStarting(previous) };
 }
 

@@ -24,6 +24,7 @@ const isStatus = record({
   lagMs: isTime,
   shards: records({ name: text(), state: text(), timeMs: isTime }),
   base: text(1024),
+  missingKeys: (value) => value === undefined || (Array.isArray(value) && value.every(text(64))),
   splitCheck: (value) => value === undefined || isSplitCheck(value),
   error: orNull(record({ message: text() })),
 });

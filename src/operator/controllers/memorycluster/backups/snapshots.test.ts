@@ -411,3 +411,20 @@ test.each([
   });
   expect(plannedChanges(planned)).toEqual(['create Snapshot shop-auto-20260110-0615']);
 });
+
+test('whichever backups lack their key, that is reported and retention keeps the newest readable one', () => {
+  for (let lacking = 0; lacking < 16; lacking++) {
+    const all = [0, 1, 2, 3].map((day) =>
+      snapshot(`2026-01-0${day + 1}T03:00:00Z`, 'available', {
+        reason: (lacking >> day) & 1 ? 'KeyMissing' : 'Complete',
+      }),
+    );
+    const deleted = plannedChanges(at(DAY, all)).join();
+    const kept = all.findLast(({ reason }) => reason === 'Complete') ?? all[3];
+    expect(all.filter(({ name }) => !deleted.includes(name))).toEqual([...new Set([kept, all[3]])]);
+    for (const snapshotRetentionLimit of [0, 30]) {
+      const found = health(at('2026-01-04T12:00:00Z', all, { snapshotRetentionLimit }));
+      expect(found === 'False KeyMissing').toBe(lacking > 0);
+    }
+  }
+});

@@ -2,7 +2,7 @@
  * Plans a cluster's automatic Snapshots: one for each run of its schedule, kept for `snapshotRetentionLimit` days. If
  * the spec requests it, they are also copied to a second backup location and verified. At most one backup, one copy and
  * one verification are in progress. Retention never deletes a manual Snapshot, a Snapshot of an earlier cluster with
- * the same name, or the newest Snapshot that is complete and has not failed verification. Pure.
+ * the same name, or the newest Snapshot that is complete, has its key and has not failed verification. Pure.
  */
 import { hasLocation } from '#api/backups.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
@@ -83,7 +83,7 @@ function verification(view: ClusterView, now: string): readonly Action[] {
   const { snapshotVerifyDays: days } = view.context.spec;
   const { originals } = automatic(view);
   const newest = originals.find(({ phase }) => phase === 'available');
-  if (days === 0 || newest === undefined || newest.verify) return [];
+  if (days === 0 || newest === undefined || newest.verify || lacksKey(newest)) return [];
   const isRecent = originals.some(
     ({ verifiedAt }) => Date.parse(now) - Date.parse(verifiedAt) <= days * DAY_MS,
   );
@@ -136,8 +136,14 @@ function automatic({ observed, clusterId }: ClusterView): {
   return { originals, copies };
 }
 
-function isGood({ phase, verification: check }: SnapshotSummary): boolean {
-  return phase === 'available' && !UNVERIFIED.includes(check.reason);
+function isGood(one: SnapshotSummary): boolean {
+  return (
+    one.phase === 'available' && !lacksKey(one) && !UNVERIFIED.includes(one.verification.reason)
+  );
+}
+
+function lacksKey({ reason }: { readonly reason: string }): boolean {
+  return reason === 'KeyMissing';
 }
 
 function expired(
@@ -146,7 +152,8 @@ function expired(
   now: string,
 ): readonly SnapshotSummary[] {
   // A backup that failed verification may still be intact, for example if the store did not respond.
-  const kept = [own.find(isGood), own.find(({ phase }) => phase === 'available')];
+  const complete = own.filter(({ phase }) => phase === 'available');
+  const kept = [complete.find(isGood), complete.find((one) => !lacksKey(one)), complete[0]];
   return own.filter((one) => {
     const isOver = one.phase === 'available' || one.phase === 'failed';
     const ageMs = Date.parse(now) - Date.parse(one.createdAt);
@@ -187,6 +194,26 @@ type Health = Omit<
 
 /** @param now RFC 3339 */
 export function backupHealth(view: ClusterView, now: string): Health {
+  const health = scheduleHealth(view, now);
+  // A lost key can be reported for weeks, and must not hide that new backups fail.
+  const message = health.status === 'False' ? '' : missingKeyMessage(view);
+  return message === '' ? health : { status: 'False', reason: 'KeyMissing', message };
+}
+
+/** Covers manual Snapshots and the log archive too, so that one alert reports every backup that needs a key. */
+function missingKeyMessage({ observed }: ClusterView): string {
+  const [first, ...others] = observed.snapshots
+    .filter(lacksKey)
+    .toSorted((one, other) => one.name.localeCompare(other.name));
+  if (first !== undefined)
+    return `${first.name}${others.length > 0 ? ` and ${others.length} more` : ''}: ${first.message}`;
+  return (
+    observed.previous?.conditions.find((one) => one.type === 'ArchiveHealthy' && lacksKey(one))
+      ?.message ?? ''
+  );
+}
+
+function scheduleHealth(view: ClusterView, now: string): Health {
   const { snapshotRetentionLimit, backups, backupCopies } = view.context.spec;
   if (snapshotRetentionLimit === 0) {
     const message = 'automatic snapshots are disabled';
