@@ -469,7 +469,10 @@ const accessFields = {
 };
 
 const switchFields = {
-  paused: defaulted(flag('If true, the operator updates the status but makes no changes.'), false),
+  paused: defaulted(
+    flag('If true, the operator only updates the status and keeps the primary Service current.'),
+    false,
+  ),
   suspend: defaulted(
     flag('If true, all pods are stopped. The claims and all other objects are kept.'),
     false,

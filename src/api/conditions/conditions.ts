@@ -299,7 +299,8 @@ export const CLUSTER_CONDITIONS = {
   ArchiveHealthy: ARCHIVE_HEALTHY,
   Following: FOLLOWING,
   Paused: {
-    meaning: 'The operator updates the status but makes no changes.',
+    meaning:
+      'The operator only updates the status and the role labels that the primary Service selects.',
     reasons: {
       PausedBySpec: [
         '`paused` is true, so the operator repairs nothing.',

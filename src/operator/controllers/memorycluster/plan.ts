@@ -121,14 +121,15 @@ export function plan(observed: Observed, now: string): Plan {
   if (deleting || context.spec.paused || view.intent.waits) {
     // The spec may be waiting for a Secret, and Secrets are not watched.
     const isPolling = view.intent.waits || heldBy === 'snapshot' || heldBy === 'archive';
-    const requeueAfterMs = isPolling ? MIN_IDLE_MS : INACTIVE_MS;
-    const { actions } = deletion;
+    const requeueAfterMs = isPolling ? MIN_IDLE_MS : requeueAfter(view, status);
+    // Members fail over by themselves, and the primary Service must follow them.
+    const actions = inPhases([...deletion.actions, ...roleActions(view)]);
     return { actions, status, events: reported, context, requeueAfterMs, finalizers, upgradeState };
   }
   const gone = goneVolumes(view, now);
   const volumes = planVolumes(view, rollout, operations);
   events.push(...gone.map(goneVolumeEvent), ...volumes.events, ...rebuildEvents(view));
-  const actions = [
+  const actions = inPhases([
     ...gone.map(replacementOf),
     ...volumes.actions,
     ...certificateActions(view, rotation, now),
@@ -148,10 +149,14 @@ export function plan(observed: Observed, now: string): Plan {
     ...archiverActions(view, status, now),
     ...followActions(view, following, status, now),
     ...(heldBy === 'snapshot' ? deletion.actions : automaticSnapshots(view, now)),
-  ].toSorted((one, other) => phaseOf(one) - phaseOf(other));
+  ]);
   const requeueAfterMs =
     followRequeueMs(view, following) ?? (follows ? BUSY_MS : requeueAfter(view, status));
   return { actions, status, events, context, requeueAfterMs, finalizers, upgradeState };
+}
+
+function inPhases(actions: readonly Action[]): readonly Action[] {
+  return actions.toSorted((one, other) => phaseOf(one) - phaseOf(other));
 }
 
 function requeueAfter(view: ClusterView, status: MemoryClusterStatus): number {

@@ -232,7 +232,8 @@ function paused({ view }: Findings): ClusterIntent {
         type: 'Paused',
         status: 'True',
         reason: 'PausedBySpec',
-        message: 'reconciliation is paused; the operator only updates the status',
+        message:
+          'reconciliation is paused; the operator only updates the status and the role labels',
       }
     : { type: 'Paused', status: 'False', reason: 'NotPaused', message: 'reconciliation is active' };
 }
