@@ -55,7 +55,7 @@ const FOREIGN_VOLUME = [
   'Set `storage.adoptClusterId` to the ID in the message to use that data, or delete the claims to start empty.',
 ] as const;
 const NOT_ACCEPTED = [
-  'A new cluster is not created until its whole spec is accepted.',
+  'The spec has a rejected field. A new cluster is not created, and a running one keeps the previous value.',
   'Fix the error in the `Accepted` condition.',
 ] as const;
 const ENCRYPTION_KEY_LINES = 'one line for each key, with a key ID and 64 hexadecimal digits';

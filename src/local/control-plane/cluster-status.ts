@@ -65,8 +65,16 @@ export function clusterStatus(findings: Findings): MemoryClusterStatus {
     current !== null && hasSettings(current) ? desired.parameterGroup : groupBefore;
   const archive = cluster?.archiving.health(object.status) ?? null;
   const { status: follow, condition: following } = cluster?.following ?? {};
+  const acceptance = accepted(findings, current);
+  const stalled: ClusterIntent = {
+    type: 'Stalled',
+    status: 'True',
+    reason: 'NotAccepted',
+    message: acceptance.message,
+  };
   const intents = [
-    accepted(findings, current),
+    acceptance,
+    ...(acceptance.status === 'True' ? [] : [stalled]),
     ...memberConditions(findings, facts, current),
     ...(archive === null ? [] : [archive.condition]),
     ...(following ? [following] : []),

@@ -242,7 +242,11 @@ function problemsOf(conditions: readonly ConditionValue[]): readonly Finding[] {
     ),
   );
   found.push(...conditions.filter(isDiskFull), ...conditions.filter(isFollowingFault));
-  const stalled = conditions.filter(({ type, status }) => type === 'Stalled' && status === 'True');
+  // `Accepted` has the same message as `NotAccepted`, and a more specific remedy.
+  const stalled = conditions.filter(
+    ({ type, status, reason }) =>
+      type === 'Stalled' && status === 'True' && reason !== 'NotAccepted',
+  );
   // Several conditions can report the same cause.
   const reasons = new Set<string>();
   return [...found.slice(0, 1), ...stalled, ...found.slice(1)].map(findingOf).filter((finding) => {

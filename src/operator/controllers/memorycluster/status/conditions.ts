@@ -370,7 +370,8 @@ function stalled(findings: Findings, evaluated: ClusterIntent): ClusterIntent | 
     return { type, status: 'True', reason, message };
   }
   const { reason, message } = evaluated;
-  if (reason !== 'MajorityLost' && reason !== 'VotersDisconnected') return blockedChange(findings);
+  if (reason !== 'MajorityLost' && reason !== 'VotersDisconnected')
+    return blockedChange(findings) ?? rejectedChange(view);
   return { type, status: 'True', reason, message };
 }
 
@@ -379,6 +380,17 @@ function blockedChange({ rollout: { scheduling } }: Findings): ClusterIntent | n
   const kept = `the member keeps running${scheduling.holdsVolumes ? ' and no volume grows' : ''}`;
   const message = `${scheduling.problem}; ${kept} until you make room for the pod or revert the change`;
   return { type: 'Stalled', status: 'True', reason: 'ChangeBlocked', message };
+}
+
+/** `ShardsWait` ends by itself. */
+function rejectedChange({ intent }: ClusterView): ClusterIntent | null {
+  const rejected = intent.refusals.filter(({ reason }) => reason !== 'ShardsWait');
+  if (rejected.length === 0) return null;
+  const message = truncatedList(
+    rejected.map((refusal) => refusal.message),
+    '; ',
+  );
+  return { type: 'Stalled', status: 'True', reason: 'NotAccepted', message };
 }
 
 /** Prefixes the object's name if the error lacks it, as an eviction error does. */
