@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ApiError } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
-import { OWN_SECRET_MS, SecretReader, secretText } from './secrets.ts';
+import { OWN_SECRET_MS, SecretReader, secretText, REFERENCED_SECRET_MS } from './secrets.ts';
 
 function secret(ownerUid: string, text = 'x'): KubeObject {
   const owner = {
@@ -56,7 +56,7 @@ test('the Secret of an earlier cluster with the same name is ignored, even if it
   expect(await reader.readOwned('app', 'shop-tls', 'new')).toBeNull();
   state.present = secret('new');
   expect(await reader.readOwned('app', 'shop-tls', 'new')).not.toBeNull();
-  state.nowMs = OWN_SECRET_MS - 1;
+  state.nowMs = REFERENCED_SECRET_MS - 1;
   state.asked = 0;
   await reader.readOwned('app', 'shop-tls', 'new');
   expect(state.asked).toBe(0);
@@ -76,4 +76,18 @@ test('Secrets that are no longer read leave the cache', async () => {
   state.nowMs = OWN_SECRET_MS;
   await reader.read('app', 'a', OWN_SECRET_MS);
   expect(reader.size).toBe(1);
+});
+
+test.each([
+  [10, 20_000],
+  [1000, 200_000],
+  [5000, 300_000],
+])('an operator with %i Secrets notices a deletion after %i ms', async (count, delayMs) => {
+  const { state, reader } = setUp(secret('uid'));
+  for (let at = 0; at < count; at++) await reader.readOwned('app', `secret-${at}`, 'uid');
+  state.present = null;
+  state.nowMs = delayMs - 1;
+  expect(await reader.readOwned('app', 'secret-0', 'uid')).not.toBeNull();
+  state.nowMs = delayMs;
+  expect(await reader.readOwned('app', 'secret-0', 'uid')).toBeNull();
 });

@@ -1,8 +1,7 @@
 /**
  * Reads Secrets by name and caches them. The operator has permission to get Secrets but not to list or watch them, so
- * callers must poll. Secrets that the operator created are cached for five minutes, because nothing else should write
- * them; a deletion is noticed when the entry expires. A Secret that a user references is cached for 20 seconds, which
- * limits how long a rotation goes unnoticed.
+ * callers must poll. A Secret is cached for 20 seconds, which limits how long a rotation or a deletion goes unnoticed.
+ * An operator with more than 100 Secrets caches its own for longer, to limit the rate of its requests.
  */
 import { ownedBy } from '#kube/apply.ts';
 import { trimmed } from '#kube/cache.ts';
@@ -14,6 +13,7 @@ import type { KubeObject } from '#kube/object.ts';
 /** Maximum cache ages. */
 export const OWN_SECRET_MS = 300_000;
 export const REFERENCED_SECRET_MS = 20_000;
+const MS_PER_SECRET = 200;
 
 interface Entry {
   readonly object: KubeObject | null;
@@ -74,7 +74,11 @@ export class SecretReader {
     missingMs = 0,
   ): Promise<KubeObject | null> {
     const isOurs = ownedBy(ownerUid);
-    const kept = await this.read(namespace, name, OWN_SECRET_MS, missingMs);
+    const ageMs = Math.min(
+      Math.max(REFERENCED_SECRET_MS, this.size * MS_PER_SECRET),
+      OWN_SECRET_MS,
+    );
+    const kept = await this.read(namespace, name, ageMs, missingMs);
     if (kept === null || isOurs(kept)) return kept;
     const fresh = await this.read(namespace, name, 0);
     return fresh !== null && isOurs(fresh) ? fresh : null;

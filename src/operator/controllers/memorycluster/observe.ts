@@ -125,6 +125,7 @@ export async function observe(
   tools.members.keepOnly(key, new Set(names));
   const members = await pollPastSwitchover(names, poll, previous, { onWait: tools.release });
   const silent = silentPods(members.values(), pods);
+  await rereadMountedSecrets(env, pods.values());
   const outages = outagesOf(silent, await tools.nodes.read(areNodesOutdated(silent, nodes)));
   const settings = await readSettings(env, namespace, name, uid);
   const policies = env.caches.ForeignPolicy.by(INDEX.namespace, namespace);
@@ -160,6 +161,21 @@ export async function observe(
     ),
     ...(await observeCompanions(tools, { cluster, live, object, previous, members, applyErrors })),
   };
+}
+
+/** A pod that has a node but has not started may be waiting for a Secret that the cache still has. */
+async function rereadMountedSecrets(
+  { secrets }: ControllerEnv,
+  pods: Iterable<KubeObject>,
+): Promise<void> {
+  for (const pod of pods) {
+    if (stringAt(pod, 'status', 'phase') !== 'Pending' || stringAt(pod, 'spec', 'nodeName') === '')
+      continue;
+    for (const volume of listAt(pod, 'spec', 'volumes')) {
+      const name = stringAt(volume, 'secret', 'secretName');
+      if (name !== '') await secrets.read(pod.metadata.namespace ?? '', name, REFERENCED_SECRET_MS);
+    }
+  }
 }
 
 /** Reports a rejected object of a companion as its problem, so that the cluster does not count as stalled. */

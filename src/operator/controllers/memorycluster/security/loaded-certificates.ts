@@ -40,6 +40,8 @@ export function isPublished({ observed, context }: ClusterView): boolean {
 export function refreshActions(view: ClusterView): readonly Action[] {
   const cas: readonly CaName[] =
     view.observed.certificates.given === null ? ['peer', 'client'] : ['peer'];
+  // If a lost peer CA was replaced, no running member accepts the operator.
+  const isCutOff = [...view.observed.members.values()].every(({ status }) => status === null);
   return view.members.flatMap((member): Action[] => {
     const observed = view.observed.members.get(member.name);
     if (observed?.pod?.deleting !== false) return [];
@@ -50,7 +52,11 @@ export function refreshActions(view: ClusterView): readonly Action[] {
     });
     // A member that does not respond may be waiting for a certificate that the operator accepts.
     const isRotating = (view.observed.certificates.authorities.peer?.since ?? '') !== '';
-    if (!isOutdated && !(observed.status === null && isRotating)) return [];
+    if (
+      !isOutdated &&
+      !(observed.status === null && (isRotating || (isCutOff && observed.pod.ready)))
+    )
+      return [];
     const version = contentHash({ wanted });
     const { name: pod, uid, certificatesVersion } = observed.pod;
     return certificatesVersion === version ? [] : [{ type: 'refresh-pod', pod, uid, version }];
