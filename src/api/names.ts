@@ -87,6 +87,8 @@ export const ANNOTATIONS = {
   stopped: 'holdfast.dev/stopped',
   /** On the bootstrap record of an empty shard: when its removal began to wait for the archiver. */
   retiredAt: 'holdfast.dev/retired-at',
+  /** On a pod template, from `kubectl rollout restart`. The operator restarts a pod that has another value. */
+  restartedAt: 'kubectl.kubernetes.io/restartedAt',
   /** On pods: the container that `kubectl logs` and `kubectl exec` select. */
   defaultContainer: 'kubectl.kubernetes.io/default-container',
   /** With the value {@link MANAGED_BY_GATEWAY}, the AWS gateway may change the object. */

@@ -229,6 +229,7 @@ function observePod(pod: KubeObject, nodes: ReadonlyMap<string, ObservedNode>): 
     deleting: deletionTimestamp !== undefined,
     specHash: annotations[ANNOTATIONS.specHash] ?? '',
     certificatesVersion: annotations[ANNOTATIONS.certificates] ?? '',
+    restartedAt: annotations[ANNOTATIONS.restartedAt] ?? '',
     claim: claimsOf(pod).at(0) ?? '',
     roleLabel: labels[LABELS.role] ?? '',
     image: stringAt(itemNamed(CONTAINERS.member, pod, 'spec', 'containers'), 'image'),

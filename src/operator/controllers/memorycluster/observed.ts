@@ -149,6 +149,8 @@ export interface ObservedPod {
   readonly specHash: string;
   /** Identifies the certificates for which the operator last asked the kubelet to update the pod's Secrets. */
   readonly certificatesVersion?: string;
+  /** The time of the last `kubectl rollout restart` before the pod was created. */
+  readonly restartedAt?: string;
   /** The name of the claim that the pod mounts. */
   readonly claim: string;
   readonly roleLabel: string;

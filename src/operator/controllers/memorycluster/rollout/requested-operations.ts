@@ -10,15 +10,16 @@
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { truncatedList } from '#api/truncated-list.ts';
-import type { KubeObject } from '#kube/object.ts';
+import { type KubeObject, stringAt } from '#kube/object.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { claimOf, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { newCommands, refusalText, selectMembers } from '#control/shards/commands.ts';
 import type { EndedCommand, GivenCommand } from '#control/shards/commands.ts';
 import { canSpare } from '#operator/controllers/memorycluster/membership/removable.ts';
-import { wantedClaim } from '#operator/controllers/memorycluster/objects.ts';
+import { wantedClaim, liveSet } from '#operator/controllers/memorycluster/objects.ts';
 import type { Member } from '#control/topology/members.ts';
+import { ANNOTATIONS } from '#api/names.ts';
 
 type RequestedOperation = NonNullable<MemoryClusterStatus['runningCommands']>[number];
 
@@ -61,7 +62,8 @@ export function planOperations(view: ClusterView): OperationsPlan {
       const member = staying.get(name);
       return member !== undefined && uidOf(view, command, member) === uid ? [member] : [];
     });
-  const restarts = new Set(toGo('restart').map(({ name }) => name));
+  const byKubectl = [...staying.values()].filter((member) => hasRolloutRestart(view, member));
+  const restarts = new Set([...toGo('restart'), ...byKubectl].map(({ name }) => name));
   const [rebuild] = toGo('rebuild').flatMap((member) => {
     const claim = newestClaim(view, member);
     return claim === undefined ? [] : [{ member, claim }];
@@ -74,6 +76,20 @@ export function planOperations(view: ClusterView): OperationsPlan {
     else running.push(operation);
   }
   return { running, ended, restarts, rebuild };
+}
+
+/** `kubectl rollout restart` only annotates the template, and Kubernetes replaces no pod of these StatefulSets. */
+function hasRolloutRestart(view: ClusterView, member: Member): boolean {
+  const pod = view.observed.members.get(member.name)?.pod ?? null;
+  const time = stringAt(
+    liveSet(view, member),
+    'spec',
+    'template',
+    'metadata',
+    'annotations',
+    ANNOTATIONS.restartedAt,
+  );
+  return pod !== null && time !== '' && time !== pod.restartedAt;
 }
 
 function isSame(command: GivenCommand, operation: RequestedOperation): boolean {

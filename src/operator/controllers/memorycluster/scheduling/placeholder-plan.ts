@@ -169,7 +169,12 @@ function constraintsOf(set: KubeObject | undefined): string {
     nodeTerms: requiredNodeTerms(spec),
     labels: fieldAt(metadata, 'labels'),
     // The templates of 0.2.0 lack `EVICTABLE`, which does not affect scheduling.
-    annotations: { ...EVICTABLE, ...annotations, [ANNOTATIONS.specHash]: '' },
+    annotations: {
+      ...EVICTABLE,
+      ...annotations,
+      [ANNOTATIONS.specHash]: '',
+      [ANNOTATIONS.restartedAt]: '',
+    },
   });
 }
 
