@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { invariant } from '#base/invariant.ts';
 import type { KubeClient } from './client.ts';
 import { PATCH } from './client.ts';
-import { isNotFound, LeftoverError, NameTakenError } from './errors.ts';
+import { isNotFound, LeftoverError, NameTakenError, ApiError } from './errors.ts';
 import { isKindName, pathOf } from './kinds.ts';
 import type { KindName } from './kinds.ts';
 import { controllerOf, fieldAt, isRecord } from './object.ts';
@@ -67,8 +67,14 @@ export class Applier {
   ): Promise<{ outcome: ApplyOutcome; object: KubeObject }> {
     invariant(isKindName(desired.kind), `kind ${desired.kind} is a known kind`);
     const { name, namespace = '' } = desired.metadata;
-    const present = live ?? (await this.#find(desired.kind, namespace, name));
-    if (present !== undefined && !ours(present)) {
+    const present = live ?? (await this.#client.find(desired.kind, namespace, name));
+    const owner = controllerOf(desired);
+    // An object that is adopted must pass the test once it has the desired owner.
+    const adopted =
+      present && owner && isAbandoned(present, owner.name)
+        ? { ...present, metadata: { ...present.metadata, ownerReferences: [owner] } }
+        : present;
+    if (present !== undefined && !ours(adopted ?? present)) {
       if (isLeftover(present, desired)) throw new LeftoverError(desired.kind, name);
       throw new NameTakenError(desired.kind, name);
     }
@@ -80,6 +86,8 @@ export class Applier {
       }
       this.#log.debug({ kind: desired.kind, namespace, name, reason }, 'applying a change');
     }
+    if (present !== undefined && controllerOf(present)?.uid !== owner?.uid)
+      await this.#checkOwner(desired);
     const uid = present?.metadata.uid;
     const body: KubeObject =
       // With the uid, an object that was deleted meanwhile causes a conflict instead of being silently recreated.
@@ -167,14 +175,51 @@ export class Applier {
     }
   }
 
-  async #find(kind: KindName, namespace: string, name: string): Promise<KubeObject | undefined> {
-    try {
-      return await this.#client.get(kind, namespace, name);
-    } catch (error) {
-      if (isNotFound(error)) return undefined;
-      throw error;
-    }
+  /** Writes the labels and owners of `object`. Conflicts if the live object is another version. */
+  async repairMetadata(object: KubeObject): Promise<KubeObject> {
+    invariant(isKindName(object.kind), `kind ${object.kind} is a known kind`);
+    await this.#checkOwner(object);
+    const {
+      name,
+      namespace = '',
+      uid = '',
+      resourceVersion = '',
+      labels = {},
+      ownerReferences = [],
+    } = object.metadata;
+    return await this.patchMetadata(object.kind, namespace, name, {
+      uid,
+      resourceVersion,
+      labels,
+      ownerReferences,
+    });
   }
+
+  /**
+   * Conflicts unless the owner of `object` exists and is not being deleted. After `--cascade=orphan`, a cache can still
+   * show the owner, and Kubernetes would delete every object that it adopts.
+   */
+  async #checkOwner(object: KubeObject): Promise<void> {
+    const { kind = '', name = '', uid } = controllerOf(object) ?? {};
+    if (!isKindName(kind)) return;
+    const { metadata } =
+      (await this.#client.find(kind, object.metadata.namespace ?? '', name)) ?? {};
+    if (metadata?.uid !== uid || metadata?.deletionTimestamp !== undefined)
+      throw new ApiError(409, 'Conflict', `${kind} ${name} was deleted and adopts no objects`);
+  }
+}
+
+/** True if `live` has no owner, and its label or else its field manager shows that it was made for this owner. */
+export function isAbandoned(live: KubeObject, ownerName: string): boolean {
+  const { labels = {}, managedFields = [] } = live.metadata;
+  const isOurs =
+    labels['app.kubernetes.io/managed-by'] === FIELD_MANAGER ||
+    managedFields.some(({ manager }) => manager === FIELD_MANAGER);
+  return (
+    isOurs &&
+    controllerOf(live) === undefined &&
+    (labels['holdfast.dev/cluster'] ?? ownerName) === ownerName
+  );
 }
 
 /** True if `live` belongs to an earlier object with the same kind and name as the owner of `desired`. */

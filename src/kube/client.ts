@@ -12,7 +12,7 @@ import { StringDecoder } from 'node:string_decoder';
 import { urlToHttpOptions } from 'node:url';
 import type { KubeConfig } from '@kubernetes/client-node';
 import { invariant } from '#base/invariant.ts';
-import { ApiError, apiErrorFrom, DeadlineError } from './errors.ts';
+import { ApiError, apiErrorFrom, DeadlineError, isNotFound } from './errors.ts';
 import { KINDS, pathOf } from './kinds.ts';
 import type { KindName } from './kinds.ts';
 import type { KubeObject } from './object.ts';
@@ -95,6 +95,16 @@ export class KubeClient implements ObjectStore {
   /** Returns the object, or rejects with an {@link ApiError} with code NotFound. */
   async get(kind: KindName, namespace: string, name: string): Promise<KubeObject> {
     return this.request<KubeObject>({ method: 'GET', path: pathOf(kind, namespace, name) });
+  }
+
+  /** Returns the object, or undefined if it does not exist. */
+  async find(kind: KindName, namespace: string, name: string): Promise<KubeObject | undefined> {
+    try {
+      return await this.get(kind, namespace, name);
+    } catch (error) {
+      if (isNotFound(error)) return undefined;
+      throw error;
+    }
   }
 
   /** All objects of a kind; `namespace` '' lists every namespace. */

@@ -40,9 +40,10 @@ import { whyStillStandalone } from './resharding/cluster-mode.ts';
 import { decideShards } from './resharding/shard-count.ts';
 import { containerOf, keptEngineVersion } from './rollout/engine-version.ts';
 import { zoneSpreadOf } from './scheduling/live-spread.ts';
-import { adoptionProblem, claimsOf, clusterIdOf } from './storage/adoption.ts';
+import { adoptionProblem } from './storage/adoption.ts';
 import { evaluateTiering, imageRefusals, whyCapacityForbids } from './storage/tiering.ts';
 import { classOf, isReplaceable, largestSize, mayHoldData } from './storage/unbound-claims.ts';
+import { claimsOf, clusterIdOf } from './storage/claims.ts';
 
 export type AcceptedReason = ReasonOf<typeof CLUSTER_CONDITIONS, 'Accepted'>;
 

@@ -63,6 +63,7 @@ const MAX_CONCURRENCY = 50;
 
 /** Actions whose target object may be deleted by another party at any time. */
 const MAY_TARGET_DELETED_OBJECT: ReadonlySet<Action['type']> = new Set([
+  'repair-metadata',
   'label-pod',
   'refresh-pod',
   'restart-pod',
@@ -207,6 +208,9 @@ class Run implements Outcome {
         await env.client.create(action.manifest, 'holdfast-operator');
         env.log.info({ cluster: this.#key, name: action.manifest.metadata.name }, 'object created');
         this.progressed = true;
+        return;
+      case 'repair-metadata':
+        await env.applier.repairMetadata(action.object);
         return;
       case 'create-placeholders':
         await this.#tools.placeholders.create(this.#context, action.requests);

@@ -86,6 +86,8 @@ export type Action =
       readonly version: string;
     }
   | { readonly type: 'apply'; readonly manifest: Manifest }
+  /** Give this version of the object the labels and owners that it has here. */
+  | { readonly type: 'repair-metadata'; readonly object: KubeObject }
   /** Create the object and never overwrite it: the first writer wins. */
   | { readonly type: 'create'; readonly manifest: Manifest }
   | { readonly type: 'create-placeholders'; readonly requests: readonly PlaceholderRequest[] }
@@ -172,6 +174,7 @@ export interface ClaimReference {
 const PHASES: Readonly<Record<Action['type'], number>> = {
   // Clients cannot write until the promotion is complete.
   'promote-shard': 0,
+  'repair-metadata': 0,
   'make-ca': 0,
   'rotate-ca': 0,
   'keep-ca': 1,

@@ -38,8 +38,9 @@ import { placeMembers } from './membership/placement.ts';
 import type { ObservedMember, Observed } from './observed.ts';
 import { storedAssignment } from './resharding/slot-assignment.ts';
 import { viewShards } from './shard-views.ts';
-import { allClaimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
 import { mayHoldData } from './storage/unbound-claims.ts';
+import { allClaimsOf, clusterIdOf, isRetired } from './storage/claims.ts';
+import { knownClusterId } from './records/records.ts';
 
 export interface ClusterView extends SlotOwnership {
   readonly observed: Observed;
@@ -210,12 +211,10 @@ function pauseOf({ snapshots }: Observed): string {
 }
 
 /** Returns the cluster ID for the peer CA. A lost CA is recreated with the ID of the existing cluster. */
-function wantedId({ certificates, records, previous }: Observed, intent: DesiredState): string {
+function wantedId(observed: Observed, intent: DesiredState): string {
   const { adoptClusterId } = intent.spec.storage;
   if (intent.adopts) return adoptClusterId;
-  const [record] = records.values();
-  const known = certificates.peerCa ?? record ?? previous;
-  return known?.clusterId ?? adoptClusterId;
+  return observed.certificates.peerCa?.clusterId ?? (knownClusterId(observed) || adoptClusterId);
 }
 
 /**

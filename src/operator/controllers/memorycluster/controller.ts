@@ -27,6 +27,7 @@ import { TokenKeyReader } from './security/token-keys.ts';
 import { ApplyErrorTracker } from './status/apply-errors.ts';
 import { ClusterGauges } from './status/gauges.ts';
 import { PodFailureFinder } from './status/pod-failures.ts';
+import { Inventory } from './records/inventory.ts';
 
 /** Maximum rounds in one reconcile. Each round advances a new cluster by one step without waiting for the caches. */
 const ROUNDS = 4;
@@ -39,6 +40,7 @@ export class MemoryClusterController {
   readonly #operator: OperatorConfig;
   readonly #certificates: CertificateStore;
   readonly #members: MemberPool;
+  readonly #inventory: Inventory;
   readonly #nodes: NodeReader;
   readonly #placeholders: PlaceholderStore;
   readonly #podFailures: PodFailureFinder;
@@ -60,6 +62,7 @@ export class MemoryClusterController {
       (cluster) => this.#certificates.identity(cluster),
       (code) => env.metrics.count('member_requests_failed_total', { code }),
     );
+    this.#inventory = new Inventory(env);
     this.#nodes = new NodeReader(env.client);
     this.#placeholders = new PlaceholderStore(env.client);
     this.#backupJobs = new BackupJobs(env);
@@ -152,6 +155,7 @@ export class MemoryClusterController {
       operator: this.#operator,
       certificates: this.#certificates,
       members: this.#members,
+      inventory: this.#inventory,
       nodes: this.#nodes,
       placeholders: this.#placeholders,
       podFailures: this.#podFailures,
@@ -227,6 +231,7 @@ export class MemoryClusterController {
     this.#applyErrors.delete(key);
     this.#ran.delete(key);
     this.#fleet.forget(key);
+    this.#inventory.forget(key);
     this.#members.forget(key);
     this.#archiverObserver.forget(key);
     this.#followingObserver.forget(key);

@@ -52,6 +52,8 @@ export function objectOf(action: Action, cluster: string): string {
       return `${action.manifest.kind}/${action.manifest.metadata.name}`;
     case 'delete-unbound-claim':
       return `PersistentVolumeClaim/${action.claim.metadata.name}`;
+    case 'repair-metadata':
+      return `${action.object.kind} metadata/${action.object.metadata.name}`;
     case 'divide-slots':
       return `ConfigMap/${slotsConfigMapName(cluster)}`;
     case 'label-pod':

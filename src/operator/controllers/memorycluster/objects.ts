@@ -13,7 +13,7 @@ import {
 } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { ownedBy } from '#kube/apply.ts';
-import { listAt, numberAt, stringAt } from '#kube/object.ts';
+import { numberAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Manifest } from '#control/resources/manifest.ts';
 import {
@@ -35,13 +35,13 @@ import { memberServiceActions } from './membership/addresses.ts';
 import { votersToProtect } from './membership/membership.ts';
 import { memberZoneSpread } from './membership/placement.ts';
 import { leftovers } from './resharding/migration.ts';
-import { allClaimsOf, claimsOf, clusterIdOf, isRetired } from './storage/adoption.ts';
 import {
   isReplaceable,
   largestSize,
   needsRecreation,
   withAllowedChanges,
 } from './storage/unbound-claims.ts';
+import { allClaimsOf, claimsOf, clusterIdOf, isRetired, templateClaim } from './storage/claims.ts';
 
 /**
  * Returns the actions for all objects except certificates and rollout updates.
@@ -69,6 +69,7 @@ export function objectActions(
     manifests.push(withExternalEndpoint(view, connectionSecret(context, ca)));
   if (context.spec.tlsEnabled && ca !== '') manifests.push(caConfigMap(context, ca));
   return [
+    ...observed.repairs.map((object): Action => ({ type: 'repair-metadata', object })),
     ...manifests.map((manifest): Action => ({ type: 'apply', manifest })),
     ...memberServiceActions(view),
     ...memberActions(view, holdsVolumes, now),
@@ -186,9 +187,7 @@ export function isMidUpdate(view: ClusterView, member: Member): boolean {
 
 /** Returns true if the member's template still names a retired claim. */
 export function isChangingClaim(view: ClusterView, member: Member): boolean {
-  const wanted = wantedClaim(view, member);
-  const volumes = listAt(liveSet(view, member), 'spec', 'template', 'spec', 'volumes');
-  return !volumes.some((one) => stringAt(one, 'persistentVolumeClaim', 'claimName') === wanted);
+  return templateClaim(liveSet(view, member)) !== wantedClaim(view, member);
 }
 
 export function wantedClaim({ claimGenerations }: ClusterView, { name }: Member): string {

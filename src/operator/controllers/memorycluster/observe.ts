@@ -2,19 +2,17 @@
  * Collects the observed state of a MemoryCluster: cached objects, Secrets, zones, users and each member's status. It
  * only reads. A member that does not respond is recorded as such and is not an error.
  */
-import type { BootstrapRecord } from '#protocol/admin/wire.ts';
 import { withDefaultLocation } from '#api/default-location.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import { ANNOTATIONS, CONTAINERS, identityConfigMapName, LABELS, podName } from '#api/names.ts';
+import { ANNOTATIONS, CONTAINERS, LABELS, podName } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
-import { fieldAt, itemNamed, keyOf, listAt, stringAt } from '#kube/object.ts';
+import { itemNamed, keyOf, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { INDEX, parsed } from '#operator/controllers/context.ts';
-import type { WatchedKind, ControllerEnv } from '#operator/controllers/context.ts';
+import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { REFERENCED_SECRET_MS, secretBytes } from '#operator/controllers/secrets.ts';
 import { ENCRYPTION_KEY, encryptionKeyProblem } from '#control/resources/encryption-key.ts';
-import { IDENTITY_KEY } from '#control/resources/secrets.ts';
 import type { ObservedNode } from '#control/topology/eligible-nodes.ts';
 import type { ArchiverObserver } from './archive/archiver-observer.ts';
 import { observeRestore } from './backups/observe-restore.ts';
@@ -46,23 +44,15 @@ import type { TokenKeyReader } from './security/token-keys.ts';
 import { areNodesOutdated, outagesOf, silentPods } from './status/outages.ts';
 import { claimsOf, SETTLED_MS } from './status/pod-failures.ts';
 import type { PodFailureFinder } from './status/pod-failures.ts';
-
-/** Kinds whose objects a cluster owns and plan() compares. */
-const OWNED: readonly WatchedKind[] = [
-  'StatefulSet',
-  'PersistentVolumeClaim',
-  'Service',
-  'ServiceAccount',
-  'ConfigMap',
-  'PodDisruptionBudget',
-  'NetworkPolicy',
-];
+import type { Inventory } from './records/inventory.ts';
+import { recordsOf } from './records/records.ts';
 
 export interface ObserveTools {
   readonly env: ControllerEnv;
   readonly operator: OperatorConfig;
   readonly certificates: CertificateStore;
   readonly members: MemberPool;
+  readonly inventory: Inventory;
   readonly nodes: NodeReader;
   readonly placeholders: PlaceholderStore;
   readonly podFailures: PodFailureFinder;
@@ -84,17 +74,12 @@ export async function observe(
   const { name, namespace = '', uid = '' } = object.metadata;
   const key = `${namespace}/${name}`;
   const cluster = withDefaultLocation(parsed('MemoryCluster', object), operator.backups);
-  const live = new Map<string, KubeObject>();
-  for (const kind of OWNED) {
-    for (const found of env.caches[kind].by(INDEX.cluster, key)) {
-      live.set(`${kind}/${found.metadata.name}`, found);
-    }
-  }
-  const recorded = recordsOf(live, name, uid);
+  const { live, pods, repairs } = await tools.inventory.read(object);
   const previous = cluster.ok
     ? cluster.value.status
     : (object['status'] as MemoryClusterStatus | undefined);
-  const known = { live, object, ...recorded };
+  const recorded = recordsOf({ live, object, previous });
+  const known = { live, object, previous, ...recorded };
   const memberList = cluster.ok ? memberListOf(known, cluster.value.spec) : [];
   const names = memberList.map((member) => member.name);
   const running = memberList.filter((member) => live.has(`StatefulSet/${member.name}`));
@@ -102,9 +87,6 @@ export async function observe(
   // reconcile.
   const isUnseen = previous?.observedGeneration !== object.metadata.generation;
   const nodes = await tools.nodes.read(isUnseen && running.length < memberList.length);
-  const pods = new Map(
-    env.caches.Pod.by(INDEX.cluster, key).map((pod) => [pod.metadata.name, pod]),
-  );
   const nodeAddresses = new Map(
     names.map((one) => [one, nodeAddressOf(pods.get(podName(one)), nodes)]),
   );
@@ -136,6 +118,7 @@ export async function observe(
     cluster,
     previous,
     live,
+    repairs,
     certificates,
     encryption: await observeEncryption(env, namespace, spec?.storage.encryption.secretName ?? ''),
     restore: cluster.ok ? await observeRestore(tools, cluster.value, recorded.records) : null,
@@ -246,33 +229,6 @@ function observePod(pod: KubeObject, nodes: ReadonlyMap<string, ObservedNode>): 
 function hasLasted(condition: unknown): boolean {
   const since = Date.parse(stringAt(condition, 'lastTransitionTime'));
   return stringAt(condition, 'status') === 'False' && Date.now() - since >= SETTLED_MS;
-}
-
-/**
- * Reads the shards' bootstrap records. Ignores a ConfigMap that this cluster does not own or that contains no record.
- */
-function recordsOf(
-  live: ReadonlyMap<string, KubeObject>,
-  cluster: string,
-  uid: string,
-): Pick<Observed, 'records' | 'retiring' | 'retired' | 'isAdopted'> {
-  const isOurs = ownedBy(uid);
-  const records = new Map<string, BootstrapRecord>();
-  const retiring = new Set<string>();
-  let isAdopted = false;
-  const retired = new Map<string, BootstrapRecord>();
-  for (const object of live.values()) {
-    if (object.kind !== 'ConfigMap' || !isOurs(object)) continue;
-    const shard = object.metadata.labels?.[LABELS.shard] ?? '';
-    if (shard === '' || object.metadata.name !== identityConfigMapName(cluster, shard)) continue;
-    const text = fieldAt(object, 'data', IDENTITY_KEY);
-    if (typeof text !== 'string') continue;
-    const state = object.metadata.labels?.[LABELS.retired];
-    (state === 'true' ? retired : records).set(shard, JSON.parse(text) as BootstrapRecord);
-    if (state === 'soon') retiring.add(shard);
-    isAdopted ||= object.metadata.labels?.[LABELS.adopted] !== undefined;
-  }
-  return { records, retiring, retired, isAdopted };
 }
 
 async function observeEncryption(

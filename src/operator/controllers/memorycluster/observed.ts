@@ -284,8 +284,10 @@ export interface Observed {
   readonly cluster: Parsed<MemoryCluster>;
   /** The object's current status; undefined before the first one is written. */
   readonly previous: MemoryClusterStatus | undefined;
-  /** The cached objects that have the cluster's label, by `Kind/name`. */
+  /** The cluster's objects, by `Kind/name`. */
   readonly live: ReadonlyMap<string, KubeObject>;
+  /** The objects and pods that have lost their labels or their owner, with the metadata that they should have. */
+  readonly repairs: readonly KubeObject[];
   readonly certificates: Certificates;
   readonly encryption: EncryptionState;
   /** null if the spec names no backup to restore. */

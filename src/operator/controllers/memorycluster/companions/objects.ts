@@ -6,7 +6,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { bucketOf } from '#api/backups.ts';
 import { ANNOTATIONS, type Companion, companionName, companionPolicyName } from '#api/names.ts';
-import { ownedBy } from '#kube/apply.ts';
+import { ownedBy, isAbandoned } from '#kube/apply.ts';
 import { isForbidden, isNotFound } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
@@ -178,14 +178,15 @@ export class CompanionObjects {
   }
 
   async #deleteOwned(
-    { namespace, uid }: ClusterContext,
+    { namespace, name: cluster, uid }: ClusterContext,
     kind: 'Deployment' | 'Secret' | 'NetworkPolicy' | 'PersistentVolumeClaim',
     name: string,
   ): Promise<void> {
     const { client } = this.#env;
     try {
       const object = await client.get(kind, namespace, name);
-      if (ownedBy(uid)(object)) await client.delete(kind, namespace, name, object.metadata.uid);
+      if (ownedBy(uid)(object) || isAbandoned(object, cluster))
+        await client.delete(kind, namespace, name, object.metadata.uid);
     } catch (error) {
       if (!isNotFound(error)) throw error;
     }

@@ -7,7 +7,6 @@ import { LABELS } from '#api/names.ts';
 import { controllerOf } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import { claimsOf, clusterIdOf } from '#operator/controllers/memorycluster/storage/adoption.ts';
 import {
   memberCounts,
   parseMemberName,
@@ -17,6 +16,7 @@ import {
 import type { Member } from '#control/topology/members.ts';
 import { planShards } from '#control/topology/shards.ts';
 import type { PlannedShard, ShardRecords } from '#control/topology/shards.ts';
+import { claimsOf, clusterIdOf } from '#operator/controllers/memorycluster/storage/claims.ts';
 
 type Known = Pick<Observed, 'live' | 'object' | 'records' | 'retiring' | 'retired' | 'isAdopted'>;
 type Desired = Pick<MemoryClusterSpec, 'numShards' | 'storage'>;

@@ -70,6 +70,14 @@ test('a cluster that adopts the claims reuses the client CA, and the claims rema
   const before = stringAt(secret(CLIENT_CA), 'data', 'tls.crt');
   expect(owners(CLIENT_CA)).toEqual(['uid-1', CLAIM.uid]);
   deleteCluster();
+  await expect(store.make(shop('uid-2'), 'client', CLUSTER_ID)).rejects.toThrow(
+    'adopts no objects',
+  );
+  server.put('/apis/holdfast.dev/v1alpha1/namespaces/app/memoryclusters', {
+    apiVersion: 'holdfast.dev/v1alpha1',
+    kind: 'MemoryCluster',
+    metadata: { name: 'shop', uid: 'uid-2' },
+  });
   await store.make(shop('uid-2'), 'client', CLUSTER_ID);
   expect(stringAt(secret(CLIENT_CA), 'data', 'tls.crt')).toBe(before);
   expect(owners(CLIENT_CA)).toEqual(['uid-2', CLAIM.uid]);

@@ -7,7 +7,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { ANNOTATIONS, caSecretName } from '#api/names.ts';
-import { FIELD_MANAGER, isLeftover, ownedBy } from '#kube/apply.ts';
+import { FIELD_MANAGER, isLeftover, ownedBy, isAbandoned } from '#kube/apply.ts';
 import type { MetadataPatch } from '#kube/apply.ts';
 import { PATCH } from '#kube/client.ts';
 import { isConflict, LeftoverError, NameTakenError } from '#kube/errors.ts';
@@ -134,8 +134,8 @@ export class Authorities {
 
   /**
    * Handles a CA Secret that already exists. A CA that another operator replica created is kept and gets the requested
-   * ID. A CA that only claims own is adopted if its ID matches; otherwise it is expected to be deleted with the claims.
-   * Any other Secret is a name conflict.
+   * ID. A CA without a controller is adopted if its ID matches. Otherwise, one that claims own is expected to be
+   * deleted with them. Any other Secret is a name conflict.
    */
   async #handleExisting(
     context: ClusterContext,
@@ -143,8 +143,10 @@ export class Authorities {
     givenId: string,
   ): Promise<void> {
     const { namespace, name } = manifest.metadata;
-    const live = await this.#env.secrets.read(namespace, name, 0);
-    if (live === null) return;
+    const { applier, client, secrets } = this.#env;
+    secrets.forget(namespace, name);
+    const live = await client.find('Secret', namespace, name);
+    if (live === undefined) return;
     const id = live.metadata.annotations?.[ANNOTATIONS.clusterId] ?? '';
     if (ownedBy(context.uid)(live)) {
       const annotations = { [ANNOTATIONS.clusterId]: givenId };
@@ -152,9 +154,13 @@ export class Authorities {
       return;
     }
     const isKept = controllerOf(live) === undefined && keepersOf(live).length > 0;
-    if (isKept && id !== '' && id === givenId) {
-      const owners = live.metadata.ownerReferences ?? [];
-      await this.#patch(live, { ownerReferences: [ownerReference(context), ...owners] });
+    const mayAdopt = isKept
+      ? id !== '' && id === givenId
+      : isAbandoned(live, context.name) && (givenId === '' || [givenId, ''].includes(id));
+    if (mayAdopt) {
+      const ownerReferences = [ownerReference(context), ...(live.metadata.ownerReferences ?? [])];
+      const metadata = { ...live.metadata, labels: manifest.metadata.labels, ownerReferences };
+      secrets.wrote(await applier.repairMetadata({ ...live, metadata }));
       return;
     }
     if (isKept || isLeftover(live, manifest)) throw new LeftoverError('Secret', name);

@@ -23,10 +23,7 @@ import type { SpreadResult } from '#control/topology/zones.ts';
 import { isWaiting } from '#operator/controllers/memorycluster/archive/waits.ts';
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import {
-  clusterIdOf,
-  REMOVE_CLAIMS,
-} from '#operator/controllers/memorycluster/storage/adoption.ts';
+import { REMOVE_CLAIMS } from '#operator/controllers/memorycluster/storage/adoption.ts';
 import {
   type DeletionPlan,
   protectionIncomplete,
@@ -58,6 +55,7 @@ import { tlsReady } from './certificates.ts';
 import { nodesDown } from './outages.ts';
 import { hasMajority, quorum } from '#control/status/quorum.ts';
 import { tokenLoginReady } from './token-login.ts';
+import { clusterIdOf } from '#operator/controllers/memorycluster/storage/claims.ts';
 
 /** The inputs from which the conditions are computed. */
 export interface Findings {

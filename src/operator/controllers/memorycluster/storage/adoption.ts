@@ -4,11 +4,10 @@
  * checks the content of the volumes. Pure.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
-import { ANNOTATIONS, LABELS } from '#api/names.ts';
-import type { KubeObject } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import { memberCounts, parseMemberName, shardNumber } from '#control/topology/members.ts';
+import { memberCounts, shardNumber } from '#control/topology/members.ts';
 import type { Member } from '#control/topology/members.ts';
+import { claimsOf, clusterIdOf, memberOf } from './claims.ts';
 
 /** Returns why `storage.adoptClusterId` is rejected, or null if it is acceptable. */
 export function adoptionProblem(
@@ -23,7 +22,9 @@ export function adoptionProblem(
     return own === id ? null : `this cluster has the ID ${own} and its own volumes`;
   }
   const claims = claimsOf(observed);
-  const adopted = claims.filter((claim) => clusterIdOf(claim) === id).flatMap(memberOf);
+  const adopted = claims
+    .filter((claim) => clusterIdOf(claim) === id)
+    .flatMap(({ metadata }) => memberOf(metadata.name) ?? []);
   if (adopted.length > 0) return shapeProblem(adopted, spec);
   const others = new Set(claims.map(clusterIdOf).filter((other) => other !== ''));
   return others.size > 0
@@ -31,32 +32,8 @@ export function adoptionProblem(
     : 'no claims of that cluster exist; remove the field to create an empty cluster';
 }
 
-/** Returns the unretired claims that are labeled with the cluster's name, whichever cluster ID they have. */
-export function claimsOf(observed: Pick<Observed, 'live'>): readonly KubeObject[] {
-  return allClaimsOf(observed).filter((claim) => !isRetired(claim));
-}
-
-/** Like `claimsOf`, but includes retired claims. */
-export function allClaimsOf({ live }: Pick<Observed, 'live'>): readonly KubeObject[] {
-  return [...live.values()].filter(({ kind }) => kind === 'PersistentVolumeClaim');
-}
-
-export function isRetired({ metadata }: KubeObject): boolean {
-  return metadata.labels?.[LABELS.retired] !== undefined;
-}
-
-/** Returns the ID of the cluster whose data the claim holds; '' if the claim has no such annotation. */
-export function clusterIdOf(claim: KubeObject): string {
-  return claim.metadata.annotations?.[ANNOTATIONS.clusterId] ?? '';
-}
-
 /** The remedy, used in status messages, that gives members empty disks. */
 export const REMOVE_CLAIMS = 'delete the claims';
-
-function memberOf({ metadata: { name } }: KubeObject): readonly Member[] {
-  const member = parseMemberName(name.slice(0, name.lastIndexOf('-')));
-  return member === undefined ? [] : [member];
-}
 
 /**
  * Compares the claims with the spec. Claims can be lost, so they may show fewer members than the spec, but not more,

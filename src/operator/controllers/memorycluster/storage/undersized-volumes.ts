@@ -29,7 +29,7 @@ import type { Member } from '#control/topology/members.ts';
 import { nextRolloutStep } from '#control/topology/rollout.ts';
 import { isReshaping } from '#control/topology/shard.ts';
 import type { ShardView } from '#control/topology/shard.ts';
-import { allClaimsOf, clusterIdOf } from './adoption.ts';
+import { allClaimsOf, clusterIdOf } from './claims.ts';
 
 /** Part of the API server's error message. A new claim would not fix a rejection by a quota or a webhook. */
 const CANNOT_EXPAND = 'must support resize';

@@ -73,6 +73,7 @@ export function created(input: ClusterInput = {}): Observed {
     cluster,
     previous: input.status,
     live: new Map(),
+    repairs: [],
     certificates: {
       peerCa: null,
       clientCa: null,
@@ -416,6 +417,7 @@ export function summarizeActions({ actions }: Plan): readonly string[] {
         return `${action.type} ${action.name}`;
       case 'delete-unbound-claim':
         return `${action.type} ${action.claim.metadata.name}`;
+      case 'repair-metadata':
       case 'create-placeholders':
       case 'start-backup-job':
       case 'repair-backup-job':

@@ -1,0 +1,38 @@
+/** Reads the names, labels and annotations of the members' claims. Pure. */
+import { ANNOTATIONS, LABELS } from '#api/names.ts';
+import { parseMemberName } from '#control/topology/members.ts';
+import { itemNamed, type KubeObject, stringAt } from '#kube/object.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+
+/** Returns the unretired claims that are labeled with the cluster's name, whichever cluster ID they have. */
+export function claimsOf(observed: Pick<Observed, 'live'>): readonly KubeObject[] {
+  return allClaimsOf(observed).filter((claim) => !isRetired(claim));
+}
+
+/** Like `claimsOf`, but includes retired claims. */
+export function allClaimsOf({ live }: Pick<Observed, 'live'>): readonly KubeObject[] {
+  return [...live.values()].filter(({ kind }) => kind === 'PersistentVolumeClaim');
+}
+
+export function isRetired({ metadata }: KubeObject): boolean {
+  return metadata.labels?.[LABELS.retired] !== undefined;
+}
+
+/** Returns the ID of the cluster whose data the claim holds; '' if the claim has no such annotation. */
+export function clusterIdOf(claim: KubeObject): string {
+  return claim.metadata.annotations?.[ANNOTATIONS.clusterId] ?? '';
+}
+
+/** Returns the member of the claim or pod with this name. */
+export function memberOf(name: string): ReturnType<typeof parseMemberName> {
+  return parseMemberName(name.slice(0, name.lastIndexOf('-')));
+}
+
+/** Returns the name of the claim that the next pod of a StatefulSet mounts; '' for any other object. */
+export function templateClaim(set: KubeObject | undefined): string {
+  return stringAt(
+    itemNamed('data', set, 'spec', 'template', 'spec', 'volumes'),
+    'persistentVolumeClaim',
+    'claimName',
+  );
+}
