@@ -79,6 +79,10 @@ export const ANNOTATIONS = {
   zone: 'holdfast.dev/zone',
   /** On a retired claim: the zone to which its member moves. */
   nextZone: 'holdfast.dev/next-zone',
+  /** On a claim, until its member reports that the volume belongs to a shard. */
+  empty: 'holdfast.dev/empty',
+  /** On the claims of the first shard: the names of the removed shards, in case their records are lost. */
+  removedShards: 'holdfast.dev/removed-shards',
   /** On Snapshots that the operator creates: the UID of their MemoryCluster. */
   clusterUid: 'holdfast.dev/cluster-uid',
   /** On backup jobs: the object that the job runs for, as `Kind/name`. */

@@ -328,7 +328,7 @@ test(
 );
 
 test(
-  'a shard whose bootstrap record is lost is never formed again, but can be adopted by cluster ID',
+  'a lost bootstrap record is rebuilt, and the data can be adopted if the cluster ID is lost too',
   SLOW,
   async () => {
     const shape = { tlsEnabled: false, numReplicasPerShard: 0 };
@@ -338,14 +338,12 @@ test(
     const { clusterId } = await first.statusOf('shop-0001-001');
     await first.stop();
     rmSync(join(directory, 'shop', 'shard-0001'), { recursive: true });
-    const advice = `set storage.adoptClusterId to ${clusterId}`;
-    const refused = cluster(manifest('MemoryCluster', 'shop', shape)).start();
-    await expect(refused).rejects.toMatchObject({
-      code: 'FOREIGN_DISK',
-      message: expect.stringContaining(advice) as string,
-    });
-    await cleanUp.pop()?.();
+    const rebuilt = cluster(manifest('MemoryCluster', 'shop', shape));
+    await rebuilt.start();
+    expect(await connect(rebuilt).get('greeting')).toBe('hello');
+    await rebuilt.stop();
 
+    rmSync(join(directory, 'shop', 'shard-0001'), { recursive: true });
     rmSync(join(directory, 'shop', 'state.json'));
     const storage = { adoptClusterId: clusterId };
     const second = cluster(manifest('MemoryCluster', 'shop', { ...shape, storage }));

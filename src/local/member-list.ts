@@ -40,7 +40,7 @@ export function memberListFor(
   const known = new Set(running.map((member) => member.name));
   const found = existingMembers(files, name).filter((member) => !known.has(member.name));
   const existing = [...running, ...found];
-  const records = readShardRecords(files, spec.storage.adoptClusterId);
+  const records = readShardRecords(files);
   const { shards, refusal } = decideShards(spec.numShards, {
     records,
     members: existing.map((member) => ({ ...member, status: statusOf(member.name) })),

@@ -16,11 +16,10 @@ export function readRecord(files: ClusterFiles, shard: string): BootstrapRecord 
 
 /** Returns the records of all formed shards that have not been removed, in order. */
 export function readRecords(files: ClusterFiles): readonly BootstrapRecord[] {
-  return readShardRecords(files, '').formed;
+  return readShardRecords(files).formed;
 }
 
-/** @param adoptClusterId as in `spec.storage` */
-export function readShardRecords(files: ClusterFiles, adoptClusterId: string): ShardRecords {
+export function readShardRecords(files: ClusterFiles): ShardRecords {
   const all = namesIn(files)
     .filter((name) => name.startsWith(SHARD))
     .flatMap((name) => readRecord(files, name.slice(SHARD.length)) ?? []);
@@ -32,7 +31,7 @@ export function readShardRecords(files: ClusterFiles, adoptClusterId: string): S
     formed,
     retiring: new Set(formed.filter(isMarked('retiring')).map(({ shard }) => shard)),
     retired,
-    held: adoptClusterId === '' ? [] : heldShards(files),
+    held: heldShards(files),
     isAdopted: all.some(isMarked('adopted')),
   };
 }

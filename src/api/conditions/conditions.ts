@@ -97,7 +97,7 @@ export const CLUSTER_CONDITIONS = {
       ],
       AdoptionRefused: [
         '`storage.adoptClusterId` does not match the existing claims.',
-        'Correct the ID or the number of shards and members as described in the message, or remove the field.',
+        'Correct the ID as described in the message, or remove the field.',
       ],
       StorageClassChangeRefused: [
         '`storage.storageClassName` differs from the class of claims that have or are getting a volume. They keep their class, and only new volumes get the new one.',

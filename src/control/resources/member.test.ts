@@ -86,7 +86,7 @@ test('the claim of a member matches the snapshot', () => {
     generation: 1,
     size: '1Gi',
     clusterId: 'id-1',
-    memberId: 'a1b2',
+    notes: { 'holdfast.dev/member-id': 'a1b2' },
     zone: 'zone-a',
   };
   expect(memberClaim(context(), claim)).toMatchInlineSnapshot(`

@@ -314,8 +314,8 @@ export interface ClaimChoices {
   /** A quantity. */
   readonly size: string;
   readonly clusterId: string;
-  /** '' until the member has reported it. */
-  readonly memberId: string;
+  /** The annotations with the member's reports, such as its memberId. */
+  readonly notes: Readonly<Record<string, string>>;
   /** '' when the member has no zone. */
   readonly zone: string;
 }
@@ -323,7 +323,7 @@ export interface ClaimChoices {
 /** The claim of a member. It outlives the cluster, unless `storage.reclaimPolicy` is Delete. */
 export function memberClaim(context: ClusterContext, choices: ClaimChoices): Manifest {
   const { storage } = context.spec;
-  const { member, generation, size, clusterId, memberId, zone } = choices;
+  const { member, generation, size, clusterId, notes, zone } = choices;
   return {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
@@ -333,7 +333,7 @@ export function memberClaim(context: ClusterContext, choices: ClaimChoices): Man
       labels: { ...clusterLabels(context.name), ...memberLabels(context.name, member) },
       annotations: withoutEmpty({
         [ANNOTATIONS.clusterId]: clusterId,
-        [ANNOTATIONS.memberId]: memberId,
+        ...notes,
         [ANNOTATIONS.zone]: zone,
       }),
       ...(storage.reclaimPolicy === 'Delete' ? { ownerReferences: [ownerReference(context)] } : {}),

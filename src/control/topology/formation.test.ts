@@ -101,12 +101,12 @@ test('no record is created while a member does not respond', () => {
 });
 
 test('no record is created if a disk ever belonged to a shard, and the message offers both fixes', () => {
-  const { formation } = view(members((at) => (at === 1 ? formed(1) : {})));
+  const { formation } = view(members((at) => (at === 1 ? { ...formed(1), clusterId: 'd' } : {})));
   expect(formation).toEqual({
     step: 'blocked',
     reason: 'ForeignVolume',
     message:
-      'the volumes of shop-0001-002 hold the data of the cluster c: set storage.adoptClusterId to c to adopt ' +
+      'the volumes of shop-0001-002 hold the data of the cluster d: set storage.adoptClusterId to d to adopt ' +
       'it, or remove the disks to start empty',
   });
   const disk = { everFormed: true, healthy: true, freeBytes: 1, totalBytes: 1 };

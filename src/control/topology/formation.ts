@@ -6,14 +6,13 @@
  * - The record is created only after every expected member has responded.
  * - A new shard requires disks that never belonged to a shard. If it is restored from a backup, every member must also
  *   hold the initial snapshot.
- * - With `storage.adoptClusterId`, the record is instead recovered from the existing disks, which must agree on it.
+ * - A missing record of a shard that was formed is recovered from its disks, which must agree on it.
  * - Once a record exists, no other is created, and only the memberIds that it names are bootstrapped. A shard that
  *   loses every disk therefore does not silently start empty.
  * - Creating the record is the commit point; all earlier steps can be repeated.
  */
 import type { BootstrapRecord, MemberStatus } from '#protocol/admin/wire.ts';
 import { truncatedList } from '#api/truncated-list.ts';
-import { leaderAmong } from './membership.ts';
 import type { SeenMember, ShardInputs } from './shard.ts';
 
 export type FormationStep =
@@ -67,17 +66,27 @@ export function describeForeign(
 }
 
 function beforeRecord(observed: ShardInputs, now: string): FormationStep {
-  const members: Answering[] = [];
-  for (const member of observed.members) {
-    const { status } = member;
-    if (status === null) return { step: 'wait', why: `${member.name} does not answer yet` };
-    members.push({ ...member, status });
-  }
-  if (observed.adoptClusterId !== '' && observed.adoptClusterId === observed.clusterId) {
-    return adopt(observed, members);
-  }
+  const { shard, clusterId } = observed;
+  const answering = observed.members.filter(
+    (member): member is Answering => member.status !== null,
+  );
+  const disks = answering.filter(({ status }) => status.formed && !status.damage);
+  const isAdopting = observed.adoptClusterId !== '' && observed.adoptClusterId === clusterId;
+  if (disks.some(({ status }) => isAdopting || status.clusterId === clusterId))
+    return recover(observed, disks);
+  const silent = observed.members.find(
+    ({ status, leaving }) => status === null && leaving !== true,
+  );
+  if (silent !== undefined) return { step: 'wait', why: `${silent.name} does not answer yet` };
+  const members = answering.filter(({ leaving }) => leaving !== true);
   if (observed.grants === null) {
     return { step: 'wait', why: 'the current slot owners are unknown' };
+  }
+  if (isAdopting && observed.grants?.length !== 0) {
+    return foreign(
+      `no volume of shard ${shard} holds data of the cluster ${clusterId}; remove ` +
+        'storage.adoptClusterId to start the shard empty',
+    );
   }
   const formed = members.filter(({ status }) => status.formed || status.disk.everFormed);
   if (formed.length === 0) {
@@ -121,19 +130,11 @@ function foreign(message: string): FormationStep {
 
 /**
  * Recovers the record of a previously formed shard from its disks. It must be identical, because members derive more
- * than the voters from it. It is restored only once the shard has a leader, because only then are the shard's latest
- * settings known.
+ * than the voters from it.
  */
-function adopt(observed: ShardInputs, members: readonly Answering[]): FormationStep {
+function recover(observed: ShardInputs, disks: readonly Answering[]): FormationStep {
   const { shard, clusterId, slots } = observed;
-  const disks = members.filter(({ status }) => status.formed);
-  const [record] = disks.map(({ status }) => status.record ?? null);
-  if (record === undefined) {
-    return foreign(
-      `no volume of shard ${shard} holds data of the cluster ${clusterId}; remove ` +
-        'storage.adoptClusterId to start the shard empty',
-    );
-  }
+  const record = disks[0].status.record ?? null;
   const mute = disks.find(({ status }) => (status.record ?? null) === null);
   if (record === null || mute !== undefined) {
     return foreign(`the image of ${mute?.name} is too old to adopt volumes`);
@@ -152,34 +153,13 @@ function adopt(observed: ShardInputs, members: readonly Answering[]): FormationS
       `the volumes of shard ${shard} belong to ${has}, but the expected slots are ${slots.join('-')}`,
     );
   }
-  return leads(disks) ? { step: 'record', record } : awaitLeader(observed, disks);
+  return { step: 'record', record };
 }
 
 /** Returns a string that uniquely identifies the shard of a record. */
 function identityOf(record: BootstrapRecord | null | undefined): string {
   const ids = record?.voters.map(({ memberId }) => memberId);
   return JSON.stringify([record?.clusterId, record?.shard, record?.createdAt, record?.slots, ids]);
-}
-
-/** True if there is a leader and it has applied its whole log. */
-function leads(disks: readonly Answering[]): boolean {
-  const leader = leaderAmong(disks);
-  const status = disks.find(({ name }) => name === leader?.name)?.status;
-  if (status === undefined) return false;
-  return status.role === 'primary' || status.appliedIndex === status.lastIndex;
-}
-
-function awaitLeader({ shard }: ShardInputs, disks: readonly Answering[]): FormationStep {
-  const [newest] = disks
-    .map(({ status }) => status)
-    .toSorted((one, other) => other.configIndex - one.configIndex);
-  const left = newest.voters.filter((id) => disks.some(({ status }) => status.memberId === id));
-  // A member reports no voters until its log is open.
-  if (newest.voters.length === 0 || left.length > newest.voters.length / 2) {
-    return { step: 'wait', why: `shard ${shard} has no leader yet` };
-  }
-  const count = `${left.length} of ${newest.voters.length}`;
-  return foreign(`shard ${shard} has the volumes of only ${count} voters, which is not a majority`);
 }
 
 function withRecord(

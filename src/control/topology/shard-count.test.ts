@@ -22,7 +22,7 @@ function formed(numShards: number, status: Partial<MemberStatus> = {}): Observed
       slots: [ranges[at]],
     }),
   );
-  const empty = { moves: null, memoryBytes: 0, maxmemoryBytes: 64 * MIB };
+  const empty = { slots: [], moves: null, memoryBytes: 0, maxmemoryBytes: 64 * MIB };
   const reported = { role: 'primary', lease: true, term: 1, formed: true, ...empty, ...status };
   const members = clusterMembers('shop', shape(numShards)).map((member) => ({
     ...member,
@@ -43,10 +43,9 @@ function decided(numShards: number, observed: ObservedShape): readonly string[] 
 }
 
 test('a cluster gets the requested number of shards', () => {
-  expect(decided(2, { ...formed(1), records: { ...formed(1).records, formed: [] } })).toEqual([
-    '0001',
-    '0002',
-  ]);
+  expect(
+    decided(2, { ...formed(1), members: [], records: { ...formed(1).records, formed: [] } }),
+  ).toEqual(['0001', '0002']);
   expect(decided(3, formed(1))).toEqual(['0001', '0002', '0003']);
   expect(decided(1, formed(2))).toEqual(['0001', '0002 leaves']);
 });
@@ -90,4 +89,15 @@ test('only a cluster with one shard can run in standalone mode', () => {
     clusterMode: true,
     refused: ['clusterMode stays true: there are 3 shards'],
   });
+});
+
+test('shards whose records are lost are kept, whatever number is requested', () => {
+  const lost = { ...formed(2), records: { ...formed(2).records, formed: [] } };
+  for (const count of [1, 3]) {
+    expect(decided(count, lost)).toEqual([
+      '0001',
+      '0002',
+      'numShards stays 2 until the record of shard 0001, 0002 is rebuilt',
+    ]);
+  }
 });

@@ -5,8 +5,11 @@
 import { whyTooFew } from './capacity.ts';
 import type { Member, Shape } from './members.ts';
 import { whyCannotMigrate } from './resharding.ts';
-import { primaryOf, type SeenMember } from './shard.ts';
+import { primaryOf, type SeenMember, reportsEmptyVolume } from './shard.ts';
 import { type PlannedShard, planShards, type ShardRecords } from './shards.ts';
+import { truncatedList } from '#api/truncated-list.ts';
+import { countSlots } from './balance.ts';
+import { parseSlotRange } from '#base/slot.ts';
 
 export interface ShardsDecision {
   readonly shards: readonly PlannedShard[];
@@ -28,10 +31,19 @@ export interface ObservedShape {
   readonly blocker: string;
 }
 
-export function decideShards(numShards: number, observed: ObservedShape): ShardsDecision {
-  const { records } = observed;
+export function decideShards(numShards: number, stored: ObservedShape): ShardsDecision {
+  const records = correctedByMembers(stored);
+  const observed = { ...stored, records };
   const asked = planShards(numShards, records);
   const formed = records.formed.length - records.retiring.size;
+  if (records.held.length > 0) {
+    const count = formed + records.held.length;
+    const message = `numShards stays ${count} until the record of shard ${truncatedList(records.held)} is rebuilt`;
+    return {
+      shards: planShards(count, records),
+      refusal: count === numShards ? null : { reason: 'ShardsWait', message },
+    };
+  }
   if (asked.every(({ slots }) => slots !== null)) {
     const message = `numShards stays ${asked.length} until all of these shards are formed`;
     const refusal =
@@ -42,6 +54,26 @@ export function decideShards(numShards: number, observed: ObservedShape): Shards
   if (refusal === null) return { shards: asked, refusal };
   const message = `numShards stays ${formed}: ${refusal.message}`;
   return { shards: planShards(formed, records), refusal: { ...refusal, message } };
+}
+
+/** The members' logs take precedence over the stored records. `held` keeps only the shards that have no record. */
+function correctedByMembers({ records, members }: ObservedShape): ShardRecords {
+  const held = new Set(records.held);
+  const retiring = new Set(records.retiring);
+  const formed = new Map(records.formed.map((record) => [record.shard, record]));
+  let { isAdopted } = records;
+  for (const [shard, seen] of Map.groupBy(members, (member) => member.shard)) {
+    if (seen.some(({ status }) => status?.formed === true)) held.add(shard);
+    if (seen.every(({ status }) => reportsEmptyVolume(status))) held.delete(shard);
+    const record = formed.get(shard);
+    const status = primaryOf(seen)?.status;
+    if (record === undefined || status === undefined) continue;
+    if (status.retired === true) retiring.add(shard);
+    // Slots migrate only after all initial shards were formed.
+    isAdopted ||= countSlots(status.slots.map(parseSlotRange)) > countSlots(record.slots);
+  }
+  for (const { shard } of [...records.formed, ...records.retired]) held.delete(shard);
+  return { ...records, held: [...held].toSorted(), retiring, isAdopted };
 }
 
 /** True if nothing changes or the change has started. A temporary problem never cancels a shard that is being added. */

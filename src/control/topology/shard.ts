@@ -81,11 +81,7 @@ export interface ShardView {
 export function viewShard(observed: ShardInputs, now: string): ShardView {
   const { shard, members, record } = observed;
   const staying = members.filter(({ leaving = false }) => !leaving);
-  // Before a record exists, the shard has never depended on a leaving member.
-  const formation = nextFormationStep(
-    record === undefined ? { ...observed, members: staying } : observed,
-    now,
-  );
+  const formation = nextFormationStep(observed, now);
   const { departed, newcomers } =
     record === undefined
       ? {

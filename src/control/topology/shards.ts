@@ -3,8 +3,8 @@
  *
  * While a new cluster is only partly formed, it keeps its original shard count, even if the spec changes, until every
  * slot is in a bootstrap record. After that, new shards are formed without slots, and slots migrate to them. The name
- * of a removed shard is not reused, because its bootstrap record is kept. Only a cluster that adopts volumes has lost
- * those records.
+ * of a removed shard is not reused, because its bootstrap record is kept. A shard whose volumes exist is kept even if
+ * its record is lost.
  */
 import type { BootstrapRecord } from '#protocol/admin/wire.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
@@ -27,8 +27,8 @@ export interface ShardRecords {
   readonly formed: readonly BootstrapRecord[];
   /** Names of the formed shards that are empty and being removed, regardless of the current spec. */
   readonly retiring: ReadonlySet<string>;
-  readonly retired: readonly BootstrapRecord[];
-  /** For a cluster that adopts volumes, the names of the shards whose volumes exist. */
+  readonly retired: readonly Pick<BootstrapRecord, 'shard'>[];
+  /** The names of the shards whose volumes may hold data, with or without a record. */
   readonly held: readonly string[];
   /** True if the records were recovered from volumes. The records of shards that were removed earlier are lost. */
   readonly isAdopted: boolean;
@@ -36,18 +36,16 @@ export interface ShardRecords {
 
 /** Returns the planned shards, sorted by name. */
 export function planShards(wanted: number, records: ShardRecords): readonly PlannedShard[] {
-  const isNew = records.held.length === 0 && !records.isAdopted;
-  const first = isNew ? firstShards(wanted, records) : null;
+  const taken = new Set([...records.formed, ...records.retired].map(({ shard }) => shard));
+  const held = new Set(records.held).difference(taken);
+  const first = held.size === 0 && !records.isAdopted ? firstShards(wanted, records) : null;
   if (first !== null) return first;
   const { retiring } = records;
   const names = records.formed
     .map(({ shard }) => shard)
     .filter((name) => !retiring.has(name))
     .toSorted();
-  const taken = new Set([...records.formed, ...records.retired].map(({ shard }) => shard));
-  const missing = Math.max(0, wanted - names.length);
-  const more = records.held.filter((name) => !taken.has(name)).slice(0, missing);
-  const held = new Set(more);
+  const more = [...held];
   for (const name of held) taken.add(name);
   for (let number = 1; names.length + more.length < wanted; number++) {
     if (!taken.has(shardName(number))) more.push(shardName(number));

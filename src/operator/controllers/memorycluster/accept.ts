@@ -33,7 +33,7 @@ import type { ZoneSpread } from '#control/topology/zones.ts';
 import { hasWideUnits, narrowsUnit } from './address-units.ts';
 import { scheduleError } from './backups/schedule.ts';
 import { type GroupValues, resolveGroups } from './groups/resolve.ts';
-import { setsOf } from './membership/member-list.ts';
+import { setsOf, shardRecords } from './membership/member-list.ts';
 import type { Observed } from './observed.ts';
 import { decideParameters } from './parameters.ts';
 import { whyStillStandalone } from './resharding/cluster-mode.ts';
@@ -90,7 +90,10 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
   const { spec: resolved, ...groups } = resolveGroups(observed, written);
   const patch: Patch = {};
   const sets = setsOf(observed);
-  const isNew = sets.length === 0 && observed.records.size === 0;
+  const isNew =
+    sets.length === 0 &&
+    observed.records.size === 0 &&
+    (written.storage.adoptClusterId !== '' || shardRecords(observed).held.length === 0);
   const effective = isNew ? undefined : observed.previous?.effective;
   const built = { sets, effective };
   const { spec, ...tiering } = evaluateTiering(observed, sets, resolved, isNew);
@@ -134,7 +137,7 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
     resources,
     shards: decision.shards,
     refusals,
-    waits: isNew && refusals.length > ofVolumes.length,
+    waits: isNew && refusals.some((one) => !ofVolumes.includes(one) && one.reason !== 'ShardsWait'),
     adopts: isNew && spec.storage.adoptClusterId !== '' && adoptionError === null,
   };
 }

@@ -377,7 +377,7 @@ class Run implements Outcome {
     secrets.forget(namespace, secretName);
     // With foreground deletion the StatefulSet exists until its pod has stopped, so the disruption budget still counts
     // the member.
-    await gone('StatefulSet', member, action.uid, 'Foreground');
+    if (action.uid !== '') await gone('StatefulSet', member, action.uid, 'Foreground');
     log.info({ cluster: this.#key, member }, 'removing member');
   }
 

@@ -158,7 +158,7 @@ export type Action =
     };
 
 export interface ObjectReference {
-  readonly kind: 'PersistentVolumeClaim' | 'Service';
+  readonly kind: 'PersistentVolumeClaim' | 'Service' | 'Pod';
   readonly name: string;
   readonly uid: string;
 }

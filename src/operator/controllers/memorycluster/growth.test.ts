@@ -58,6 +58,8 @@ test('no function of a plan is called quadratically often in the number of shard
     const stages = stagesOf(numShards);
     return callsOf(session, () => stages.forEach((observed) => plan(observed, NOW)));
   };
+  // V8 misses the first calls of a function that an earlier test file has compiled.
+  await countFor(24);
   const [small, large] = [await countFor(4), await countFor(24)];
   expect(large.size).toBeGreaterThan(100);
   // Six times the shards cause 6 times the linear work, and about 30 times the quadratic work.

@@ -42,6 +42,7 @@ import {
   withAllowedChanges,
 } from './storage/unbound-claims.ts';
 import { allClaimsOf, claimsOf, clusterIdOf, isRetired, templateClaim } from './storage/claims.ts';
+import { claimNotes } from './records/claim-notes.ts';
 
 /**
  * Returns the actions for all objects except certificates and rollout updates.
@@ -109,7 +110,7 @@ function removals(view: ClusterView): readonly Action[] {
   const isOurs = ownedBy(context.uid);
   return view.departed.flatMap((member): readonly Action[] => {
     const set = liveSet(view, member);
-    if (set === undefined) return [];
+    const pod = observed.members.get(member.name)?.pod ?? null;
     const claims = allClaimsOf(observed).filter(
       (claim) =>
         claim.metadata.labels?.[LABELS.member] === member.name &&
@@ -122,6 +123,7 @@ function removals(view: ClusterView): readonly Action[] {
     const going = [
       ...(isKept ? [] : claims),
       ...(service !== undefined && isOurs(service) ? [service] : []),
+      ...(set === undefined && pod !== null ? [{ kind: 'Pod', metadata: pod }] : []),
     ];
     const hasRecord = observed.records.has(member.shard) || observed.retired.has(member.shard);
     return [
@@ -137,7 +139,7 @@ function removals(view: ClusterView): readonly Action[] {
       {
         type: 'remove-member',
         member: member.name,
-        uid: set.metadata.uid ?? '',
+        uid: set?.metadata.uid ?? '',
         objects: going.map(({ kind, metadata }) => ({
           kind: kind as ObjectReference['kind'],
           name: metadata.name,
@@ -257,13 +259,12 @@ function claimAction(view: ClusterView, member: Member, size: string, now: strin
   const { observed, context, clusterId, zones } = view;
   const generation = view.claimGenerations.get(member.name) ?? 1;
   const live = claimOf(observed, member, generation);
-  const before = live?.metadata.annotations?.[ANNOTATIONS.memberId] ?? '';
   const claim = memberClaim(context, {
     member,
     generation,
     size,
     clusterId,
-    memberId: observed.members.get(member.name)?.status?.memberId ?? before,
+    notes: claimNotes(view, member, live),
     zone: zones.get(member.name) ?? '',
   });
   if (live === undefined) return { type: 'apply', manifest: claim };

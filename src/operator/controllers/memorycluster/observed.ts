@@ -300,8 +300,8 @@ export interface Observed {
   readonly records: ReadonlyMap<string, BootstrapRecord>;
   /** Shards in `records` that are committed to removal, even if the spec has changed since. */
   readonly retiring: ReadonlySet<string>;
-  /** Bootstrap records of removed shards. */
-  readonly retired: ReadonlyMap<string, BootstrapRecord>;
+  /** The removed shards. */
+  readonly retired: ReadonlyMap<string, Pick<BootstrapRecord, 'shard'>>;
   /** True if the bootstrap records were recreated from adopted volumes. */
   readonly isAdopted: boolean;
   readonly members: ReadonlyMap<string, ObservedMember>;

@@ -3,7 +3,6 @@
  * decides what happens to members that the spec no longer requires. Pure.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
-import { LABELS } from '#api/names.ts';
 import { controllerOf } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
@@ -16,32 +15,37 @@ import {
 import type { Member } from '#control/topology/members.ts';
 import { planShards } from '#control/topology/shards.ts';
 import type { PlannedShard, ShardRecords } from '#control/topology/shards.ts';
-import { claimsOf, clusterIdOf } from '#operator/controllers/memorycluster/storage/claims.ts';
+import {
+  claimsOf,
+  clusterIdOf,
+  isMarkedEmpty,
+  memberOf,
+} from '#operator/controllers/memorycluster/storage/claims.ts';
+import { mayHoldData } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
+import { knownClusterId } from '#operator/controllers/memorycluster/records/records.ts';
 
-type Known = Pick<Observed, 'live' | 'object' | 'records' | 'retiring' | 'retired' | 'isAdopted'>;
-type Desired = Pick<MemoryClusterSpec, 'numShards' | 'storage'>;
+type Known = Pick<
+  Observed,
+  'live' | 'object' | 'previous' | 'records' | 'retiring' | 'retired' | 'isAdopted'
+>;
 
-export function shardsFor(known: Known, desired: Desired): readonly PlannedShard[] {
-  return planShards(desired.numShards, shardRecords(known, desired));
-}
-
-export function shardRecords(known: Known, { storage }: Pick<Desired, 'storage'>): ShardRecords {
+export function shardRecords(known: Known): ShardRecords {
   const { records, retiring, retired, isAdopted } = known;
-  const id = storage.adoptClusterId;
+  const used = ownClaims(known).filter((claim) => mayHoldData(claim) && !isMarkedEmpty(claim));
+  const held = new Set(used.flatMap(({ metadata }) => memberOf(metadata.name)?.shard ?? []));
   return {
     formed: [...records.values()],
     retiring,
     retired: [...retired.values()],
-    held: id === '' ? [] : heldShards(known, id),
+    held: [...held],
     isAdopted,
   };
 }
 
-/** Returns the names of the shards that have claims with the cluster ID `id`. */
-export function heldShards(known: Pick<Observed, 'live'>, id: string): readonly string[] {
-  const claims = claimsOf(known).filter((claim) => clusterIdOf(claim) === id);
-  const shards = claims.map(({ metadata }) => metadata.labels?.[LABELS.shard] ?? '');
-  return [...new Set(shards)].filter((shard) => shard !== '').toSorted();
+/** Returns the claims with this cluster's ID that are not retired. */
+function ownClaims(known: Known): readonly KubeObject[] {
+  const id = knownClusterId(known);
+  return id === '' ? [] : claimsOf(known).filter((claim) => clusterIdOf(claim) === id);
 }
 
 /**
@@ -52,7 +56,7 @@ export function heldShards(known: Pick<Observed, 'live'>, id: string): readonly 
 export function memberListOf(
   observed: Known,
   spec: MemoryClusterSpec,
-  shards: readonly PlannedShard[] = shardsFor(observed, spec),
+  shards: readonly PlannedShard[] = planShards(spec.numShards, shardRecords(observed)),
 ): readonly Member[] {
   const { name } = observed.object.metadata;
   const counts = memberCounts(spec);
@@ -60,13 +64,13 @@ export function memberListOf(
   return withLeaving(wanted, existingMembers(observed));
 }
 
-/** Returns the members that have a StatefulSet. */
-export function existingMembers(observed: Pick<Observed, 'live' | 'object'>): readonly Member[] {
-  const { name } = observed.object.metadata;
-  return setsOf(observed).flatMap((set): readonly Member[] => {
-    const member = parseMemberName(set.metadata.name);
-    return member?.cluster === name ? [member] : [];
-  });
+/** Returns the members that have a StatefulSet or a claim. */
+export function existingMembers(observed: Known): readonly Member[] {
+  const members = [
+    ...setsOf(observed).map(({ metadata }) => parseMemberName(metadata.name)),
+    ...ownClaims(observed).map(({ metadata }) => memberOf(metadata.name)),
+  ].flatMap((member) => (member?.cluster === observed.object.metadata.name ? [member] : []));
+  return [...new Map(members.map((member) => [member.name, member])).values()];
 }
 
 /** Returns the members' StatefulSets, sorted by name. Excludes those left by an earlier cluster with the same name. */

@@ -15,6 +15,11 @@ import { appliedRevision } from '#control/status/facts.ts';
 import type { Member } from '#control/topology/members.ts';
 import { settingsFor } from '#control/topology/settings.ts';
 import { clientHostOf } from './addresses.ts';
+import {
+  claimsOf,
+  isMarkedEmpty,
+  memberOf,
+} from '#operator/controllers/memorycluster/storage/claims.ts';
 
 export function formationActions(view: ClusterView): readonly Action[] {
   if (view.clusterId === '') return [];
@@ -116,7 +121,23 @@ export function planSettings(view: ClusterView): SettingsPlan {
     signer && { ...signer, audience: tokenAudience(namespace, clusterName), clusterName },
   );
   const applied = appliedRevision(view.settled, observed.previous);
-  if (changed) return { actions: [{ type: 'store-settings', settings }], settings, applied };
+  if (changed) {
+    const mustWait = hasUnknownRevision(view);
+    return { actions: mustWait ? [] : [{ type: 'store-settings', settings }], settings, applied };
+  }
   const actions = shards.flatMap((shard) => settingsAction(shard, settings) ?? []);
   return { actions, settings, applied };
+}
+
+/**
+ * True if volumes hold settings, and no primary reports their revision. If the Secret was lost or restored, new
+ * settings could get that revision, and would never be applied.
+ */
+function hasUnknownRevision({ observed, shards }: ClusterView): boolean {
+  return (
+    shards.every(({ primary }) => primary === undefined) &&
+    !claimsOf(observed)
+      .filter(({ metadata }) => memberOf(metadata.name))
+      .every(isMarkedEmpty)
+  );
 }

@@ -1,10 +1,15 @@
 /** Reads the shards' bootstrap records and the cluster ID from a cluster's objects. Pure. */
-import { identityConfigMapName, LABELS } from '#api/names.ts';
+import { identityConfigMapName, LABELS, ANNOTATIONS } from '#api/names.ts';
 import { IDENTITY_KEY } from '#control/resources/secrets.ts';
 import { ownedBy } from '#kube/apply.ts';
 import { type KubeObject, stringAt } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import { clusterIdOf, templateClaim } from '#operator/controllers/memorycluster/storage/claims.ts';
+import {
+  clusterIdOf,
+  templateClaim,
+  allClaimsOf,
+  listedIn,
+} from '#operator/controllers/memorycluster/storage/claims.ts';
 import type { BootstrapRecord } from '#protocol/admin/wire.ts';
 
 type Objects = Pick<Observed, 'live' | 'object' | 'previous'>;
@@ -15,7 +20,7 @@ export function recordsOf(
 ): Pick<Observed, 'records' | 'retiring' | 'retired' | 'isAdopted'> {
   const { name, uid = '' } = objects.object.metadata;
   const records = new Map<string, BootstrapRecord>();
-  const retired = new Map<string, BootstrapRecord>();
+  const retired = new Map<string, Pick<BootstrapRecord, 'shard'>>();
   const retiring = new Set<string>();
   let isAdopted = false;
   for (const object of objects.live.values()) {
@@ -27,7 +32,19 @@ export function recordsOf(
     if (state === 'soon') retiring.add(record.shard);
     isAdopted ||= object.metadata.labels?.[LABELS.adopted] !== undefined;
   }
+  for (const shard of notedRemovals({ ...objects, records })) {
+    retired.set(shard, { shard });
+    records.delete(shard);
+    retiring.delete(shard);
+  }
   return { records, retiring, retired, isAdopted };
+}
+
+/** Returns the removed shards that the claims name. Their records may be lost, or restored from an older copy. */
+export function notedRemovals(objects: Objects & Pick<Observed, 'records'>): ReadonlySet<string> {
+  const id = knownClusterId(objects);
+  const claims = allClaimsOf(objects).filter((claim) => clusterIdOf(claim) === id);
+  return new Set(claims.flatMap((claim) => listedIn(claim, ANNOTATIONS.removedShards)));
 }
 
 export function recordIn(object: KubeObject): BootstrapRecord | undefined {

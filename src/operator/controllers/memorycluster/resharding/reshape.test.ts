@@ -139,6 +139,8 @@ test('an added replica is created, catches up and is promoted, and then a log me
 
   const live = new Map(left.live);
   live.delete('StatefulSet/shop-0001-l01');
+  expect(planned(plan({ ...left, live }, NOW))).toEqual(planned(removing));
+  live.delete('PersistentVolumeClaim/shop-0001-l01-1');
   const done = plan({ ...left, live, previous: removing.status }, NOW);
   expect(planned(done)).toEqual([]);
   expect(budget(done)).toBe(2);

@@ -14,13 +14,13 @@ import { isStandalone } from './cluster-mode.ts';
 /** @param sets the members' StatefulSets */
 export function decideShards(
   observed: Observed,
-  spec: Pick<MemoryClusterSpec, 'numShards' | 'storage'>,
+  spec: Pick<MemoryClusterSpec, 'numShards'>,
   sets: readonly KubeObject[],
 ): ShardsDecision {
   const { previous } = observed;
   const going = previous?.shards.filter(({ state }) => state === 'deleting') ?? [];
   return decide(spec.numShards, {
-    records: shardRecords(observed, spec),
+    records: shardRecords(observed),
     members: existingMembers(observed).map((member) => {
       return { ...member, status: observed.members.get(member.name)?.status ?? null };
     }),

@@ -123,14 +123,9 @@ test('a member whose volume was lost joins the adopted shard as a new member', (
 });
 
 const leaderless = { leader: '', lease: false, role: 'replica' } as const;
-const empty = { ...leaderless, formed: false, record: null, voters: [] };
+const empty = { ...leaderless, memberId: 'new', formed: false, record: null, voters: [] };
 
 test.each<[string, Readonly<Record<string, Partial<MemberStatus>>>, string]>([
-  [
-    'no majority of the voters',
-    { '001': leaderless, '002': empty, l01: empty },
-    'shard 0001 has the volumes of only 1 of 3 voters, which is not a majority',
-  ],
   [
     'only empty volumes',
     { '001': empty, '002': empty, l01: empty },
@@ -161,20 +156,39 @@ test.each<[string, Readonly<Record<string, Partial<MemberStatus>>>, string]>([
   expect(condition(observed, 'Stalled')?.message).toContain(message);
 });
 
-test('an adopted shard waits for each of its members, and for its leader', () => {
-  const observed = running();
-  const silent = withMember(observed, {
-    ...changed(observed, 'shop-0001-l01', {}),
-    status: null,
-  });
-  const headless = withMember(observed, changed(observed, 'shop-0001-001', leaderless));
-  for (const waiting of [silent, headless]) {
-    expect(plannedChanges(plan(waiting, NOW)).filter((line) => line.startsWith('create'))).toEqual(
-      [],
-    );
-    expect(condition(waiting, 'SlotsAssigned')?.reason).toBe('Bootstrapping');
+test('an adopted shard without a majority gets its record, so that it can be recovered', () => {
+  let observed = running();
+  for (const [suffix, status] of Object.entries({ '001': leaderless, '002': empty, l01: empty })) {
+    observed = withMember(observed, changed(observed, `shop-0001-${suffix}`, status));
   }
+  expect(plannedChanges(plan(observed, NOW))).toContain('create ConfigMap shop-0001-identity');
+  expect(condition({ ...observed, records: serving().records }, 'Stalled')?.reason).toBe(
+    'MajorityLost',
+  );
 });
+
+test('no settings are stored until a primary reports the revision on the volumes', () => {
+  const observed = { ...running(), settings: null };
+  const noted = withApplied(observed, plan(observed, NOW).actions);
+  const headless = withMember(noted, changed(noted, 'shop-0001-001', leaderless));
+  expect(plannedChanges(plan(headless, NOW)).join()).not.toContain('store-settings');
+  expect(plannedChanges(plan(noted, NOW))).toContain('store-settings 8');
+});
+
+test.each([{ numShards: 2 }, { numReplicasPerShard: 0 }])(
+  'an adoption with %o starts all members on their claims, and removes none',
+  (shape) => {
+    const before = withApplied(serving(), plan(serving(), NOW).actions);
+    const again = {
+      ...madeAgain({ ...adopting, ...shape }, before),
+      certificates: before.certificates,
+    };
+    const changes = plannedChanges(plan(again, NOW));
+    for (const name of before.members.keys())
+      expect(changes).toContain(`apply StatefulSet ${name}`);
+    expect(changes.filter((line) => /remove|retire|0002/.test(line))).toEqual([]);
+  },
+);
 
 test.each<[string, Observed, string]>([
   [
@@ -183,16 +197,6 @@ test.each<[string, Observed, string]>([
     `the existing claims belong to cluster ${CLUSTER_ID}`,
   ],
   ['no claims', created({ spec: adopting }), 'remove the field to create an empty cluster'],
-  [
-    'more shards than there were',
-    madeAgain({ ...adopting, numShards: 2 }),
-    'the claims show that numShards was 1, not 2',
-  ],
-  [
-    'fewer replicas than there were',
-    madeAgain({ ...adopting, numReplicasPerShard: 0 }),
-    'a shard had 2 data and 1 log members, not 1 and 2',
-  ],
 ])('%s: nothing is created, and the message names the mismatch', (_, observed, message) => {
   expect(plan(observed, NOW).actions).toEqual([]);
   expect(condition(observed, 'Accepted')).toMatchObject({
@@ -214,14 +218,10 @@ test("adoptClusterId can stay in the manifest, and another cluster's ID changes 
   expect(condition(other, 'Accepted')?.reason).toBe('AdoptionRefused');
 });
 
-test("a running shard's lost bootstrap record is restored if adoptClusterId is the cluster's own ID", () => {
+test("a running shard's lost bootstrap record is restored", () => {
   const lost = { ...serving(), records: new Map() };
-  expect(condition(lost, 'Stalled')?.message).toContain(
-    `set storage.adoptClusterId to ${CLUSTER_ID}`,
-  );
-  expect(plannedChanges(plan(withSpec(lost, adopting), NOW))).toContain(
-    'create ConfigMap shop-0001-identity',
-  );
+  expect(condition(lost, 'Stalled')).toBeUndefined();
+  expect(plannedChanges(plan(lost, NOW))).toContain('create ConfigMap shop-0001-identity');
 });
 
 test('a newer claim of another cluster does not replace the claim with the data', () => {

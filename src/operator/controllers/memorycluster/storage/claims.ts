@@ -36,3 +36,12 @@ export function templateClaim(set: KubeObject | undefined): string {
     'claimName',
   );
 }
+
+export function isMarkedEmpty({ metadata }: KubeObject): boolean {
+  return metadata.annotations?.[ANNOTATIONS.empty] !== undefined;
+}
+
+/** Returns the items of an annotation that is a list with commas. */
+export function listedIn(claim: KubeObject | undefined, annotation: string): readonly string[] {
+  return claim?.metadata.annotations?.[annotation]?.split(',') ?? [];
+}

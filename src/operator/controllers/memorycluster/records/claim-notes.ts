@@ -1,0 +1,34 @@
+/**
+ * Computes the annotations in which a claim keeps what its member last reported. They guide the operator while the
+ * member is stopped, or if only the claims are left. They never justify a removal. Pure.
+ */
+import { ANNOTATIONS } from '#api/names.ts';
+import { withoutEmpty } from '#control/resources/manifest.ts';
+import type { Member } from '#control/topology/members.ts';
+import { reportsEmptyVolume } from '#control/topology/shard.ts';
+import type { KubeObject } from '#kube/object.ts';
+import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
+import { isMarkedEmpty } from '#operator/controllers/memorycluster/storage/claims.ts';
+
+/** @param claim the member's newest claim, if it exists yet */
+export function claimNotes(
+  view: ClusterView,
+  member: Member,
+  claim: KubeObject | undefined,
+): Readonly<Record<string, string>> {
+  const { observed, shards } = view;
+  const seen = observed.members.get(member.name);
+  const status = seen?.pod?.claim === claim?.metadata.name ? (seen?.status ?? null) : null;
+  const isEmpty =
+    status === null ? claim === undefined || isMarkedEmpty(claim) : reportsEmptyVolume(status);
+  return withoutEmpty({
+    [ANNOTATIONS.memberId]:
+      status?.memberId ?? claim?.metadata.annotations?.[ANNOTATIONS.memberId] ?? '',
+    [ANNOTATIONS.empty]: isEmpty ? 'true' : '',
+    [ANNOTATIONS.removedShards]: member.shard === shards[0].name ? removedShards(view).join() : '',
+  });
+}
+
+function removedShards({ observed }: ClusterView): readonly string[] {
+  return [...observed.retired.keys()].toSorted();
+}
