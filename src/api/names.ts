@@ -81,6 +81,8 @@ export const ANNOTATIONS = {
   nextZone: 'holdfast.dev/next-zone',
   /** On a claim, until its member reports that the volume belongs to a shard. */
   empty: 'holdfast.dev/empty',
+  /** On claims: the fingerprints of the encryption keys that the files need. */
+  keys: 'holdfast.dev/keys',
   /** On the claims of the first shard: the names of the removed shards, in case their records are lost. */
   removedShards: 'holdfast.dev/removed-shards',
   /** On Snapshots that the operator creates: the UID of their MemoryCluster. */

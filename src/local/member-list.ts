@@ -8,13 +8,13 @@ import {
 } from '#control/topology/shard-count.ts';
 import type { ClusterDefinition } from './definition.ts';
 import type { ClusterFiles } from './files.ts';
-import { existingMembers, readShardRecords } from './records.ts';
+import { existingMembers, readShardRecords, wasFormed } from './records.ts';
+import type { Evidence, MemberEvidence } from '#control/safety/gate.ts';
+import type { SeenMember } from '#control/topology/shard.ts';
 
 export interface MemberList extends ShardsDecision {
   /** Includes members that are being removed. */
   readonly members: readonly Member[];
-  /** Shards that have been removed. */
-  readonly retired: ReadonlySet<string>;
 }
 
 export interface ObservedMembers extends Pick<ObservedShape, 'going' | 'blocker'> {
@@ -53,6 +53,32 @@ export function memberListFor(
     shards,
     refusal,
     members: withLeaving(wanted, existing),
-    retired: new Set(records.retired.map(({ shard }) => shard)),
+  };
+}
+
+/**
+ * Returns the members as the safety gate sees them. Local mode deletes no member's data, and checks the keys itself
+ * before it restarts members.
+ */
+export function evidenceOf(
+  files: ClusterFiles,
+  clusterId: string,
+  seen: readonly SeenMember[],
+): Evidence {
+  const { formed, retired } = readShardRecords(files);
+  const members = seen.map(
+    (member): MemberEvidence => ({
+      ...member,
+      volume: wasFormed(files, member.name) ? 'present' : 'none',
+      process: member.status === null ? 'stopped' : 'running',
+      missingKeys: [],
+    }),
+  );
+  return {
+    clusterId,
+    isProtected: true,
+    shards: Map.groupBy(members, ({ shard }) => shard),
+    records: new Map(formed.map((record) => [record.shard, record])),
+    retired: new Set(retired.map(({ shard }) => shard)),
   };
 }

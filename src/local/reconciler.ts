@@ -27,7 +27,6 @@ import type { Member } from '#control/topology/members.ts';
 import { ownersOf } from '#control/topology/resharding.ts';
 import { hasTokenUser, lacksSettings, settingsFor } from '#control/topology/settings.ts';
 import {
-  departedMembers,
   isReshaping,
   primaryOf,
   type SeenMember,
@@ -40,13 +39,15 @@ import type { Archiving } from './backups/archiving.ts';
 import type { ClusterDefinition } from './definition.ts';
 import { type ClusterFiles, createFile } from './files.ts';
 import type { Following } from './following/following.ts';
-import { type MemberList, memberListFor } from './member-list.ts';
+import { type MemberList, memberListFor, evidenceOf } from './member-list.ts';
 import { LOOPBACK } from './ports.ts';
 import type { LocalMember } from './processes.ts';
-import { markShard, readRecord, wasFormed } from './records.ts';
+import { markShard, readRecord } from './records.ts';
 import { describeLoss, Recovery } from './recovery.ts';
 import { Resharding, type ReshardingEvent } from './resharding.ts';
 import type { LiveState } from './state.ts';
+import { departedMembers } from '#control/safety/departed.ts';
+import { type Evidence, whyUnsafe } from '#control/safety/gate.ts';
 
 export interface ReconciledMember {
   readonly member: LocalMember;
@@ -96,6 +97,7 @@ export interface ReconcilerOptions {
 /** The observed state from one poll of all members. */
 export interface ObservedCluster {
   readonly memberList: MemberList;
+  readonly evidence: Evidence;
   readonly shards: readonly ShardView[];
   /** The members that should be running. */
   readonly members: readonly Member[];
@@ -184,14 +186,15 @@ export class Reconciler {
       return { ...member, status, host: LOOPBACK, peerPort };
     });
     const shards = this.#view(memberList.shards, members);
-    const departed = departedMembers(memberList.members, shards, {
-      isRetired: (shard) => memberList.retired.has(shard),
-      isEmpty: ({ name }) => !wasFormed(files, name),
-    });
+    const evidence = evidenceOf(files, state.now.clusterId, members);
+    const departed = departedMembers(memberList.members, evidence).filter(
+      (member) => whyUnsafe({ step: 'remove-member', member }, evidence) === '',
+    );
     const { refusal } = memberList;
     const isFinal = refusal?.reason === 'DataTooLarge' || blocker !== '';
     return {
       memberList,
+      evidence,
       shards,
       refused: isFinal ? (refusal?.message ?? '') : '',
       members: memberList.members.filter((member) => !departed.includes(member)),
@@ -200,7 +203,7 @@ export class Reconciler {
   }
 
   /** Performs one step for each shard. Steps that involve several shards wait while a shard is blocked. */
-  async advance({ memberList, shards, refused }: ObservedCluster): Promise<Progress> {
+  async advance({ memberList, evidence, shards, refused }: ObservedCluster): Promise<Progress> {
     const isWhole = hasAllSlots(shards);
     for (const { name, primary } of shards) {
       if (primary !== undefined) this.#before.set(name, primary.status.slots);
@@ -216,7 +219,7 @@ export class Reconciler {
     const changing: string[] = [];
     await Promise.all(
       shards.map(async (shard) => {
-        const why = await this.#advance(shard, settings);
+        const why = whyStepIsUnsafe(shard, evidence) || (await this.#advance(shard, settings));
         if (why === null) return;
         const serves = isWhole && servesMeanwhile(shard, settings);
         (serves ? changing : missing).push(`${shard.name} ${why}`);
@@ -224,7 +227,7 @@ export class Reconciler {
     );
     if (isBlocked(shards)) return { missing: [...missing, ...changing], changing: [] };
     if (!isWhole && missing.length === 0) missing.push('not all slots are served yet');
-    const migrations = await this.#resharding.advance(shards, settings.revision);
+    const migrations = await this.#resharding.advance(shards, settings.revision, evidence);
     changing.push(...migrations);
     const isResharding = migrations.length > 0 || shards.some(({ record }) => record === undefined);
     await following.reconcile({ definition, state: state.now, shards, isResharding });
@@ -408,6 +411,19 @@ export class Reconciler {
     const record = readRecord(this.#options.files, shard);
     return record?.voters.find((voter) => voter.name === name)?.memberId;
   }
+}
+
+function whyStepIsUnsafe(
+  { name: shard, formation, membership }: ShardView,
+  evidence: Evidence,
+): string {
+  if (formation.step === 'record')
+    return whyUnsafe({ step: 'form-shard', record: formation.record }, evidence);
+  if (membership?.step !== 'set-aside') return '';
+  return whyUnsafe(
+    { step: 'replace-volume', member: { name: membership.member, shard } },
+    evidence,
+  );
 }
 
 /** Describes the membership step that was just performed. */

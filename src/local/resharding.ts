@@ -11,6 +11,7 @@ import type { Archiving } from './backups/archiving.ts';
 import type { ClusterFiles } from './files.ts';
 import { markShard } from './records.ts';
 import type { LiveState } from './state.ts';
+import { type Evidence, whyUnsafe } from '#control/safety/gate.ts';
 
 export type ReshardingEvent =
   /** The number of slots that still have to migrate; 0 when resharding is complete. */
@@ -39,7 +40,11 @@ export class Resharding {
    * Performs one step and returns descriptions of the work in progress.
    * @param revision the current revision of the settings.
    */
-  async advance(shards: readonly ShardView[], revision: number): Promise<string[]> {
+  async advance(
+    shards: readonly ShardView[],
+    revision: number,
+    evidence: Evidence,
+  ): Promise<string[]> {
     const { state, archiving, client, onEvent } = this.#options;
     const { division = null } = state.now;
     const plan = planResharding(shards, revision, archiving.migrationPause(shards), division);
@@ -58,7 +63,11 @@ export class Resharding {
         if (primary === undefined) continue;
         const member = primary.name;
         if (to !== undefined) await sendAction(client(member), { type: 'put-moves', member, to });
-        else if (empty.includes(name)) await this.#retire(name, member);
+        else if (
+          empty.includes(name) &&
+          whyUnsafe({ step: 'remove-shard', shard: name }, evidence) === ''
+        )
+          await this.#retire(name, member);
       }
       if (toDivide !== undefined) {
         const primaries = shards.flatMap(({ primary }) => primary?.name ?? []);

@@ -31,7 +31,7 @@ async function gone(cluster: string, kinds: string): Promise<void> {
   });
 }
 
-test('deletion protection refuses users but not the operator; without it Delete removes everything', async () => {
+test('deletion protection keeps every claim; without it Delete removes everything', async () => {
   const storage = { reclaimPolicy: 'Delete' };
   await namespace.apply(
     memoryCluster('brief', { numReplicasPerShard: 2, storage, deletionProtection: true }),
@@ -52,11 +52,9 @@ test('deletion protection refuses users but not the operator; without it Delete 
     await expect(namespace.kubectl('delete', ...words)).rejects.toThrow(refused);
   }
   await change(namespace, 'brief', { numReplicasPerShard: 1 });
-  await eventually('the operator deletes the claim of the removed member', 60_000, async () =>
-    (await namespace.list('pvc', 'holdfast.dev/member=brief-0001-003')).length === 0
-      ? true
-      : undefined,
-  );
+  const retired = () =>
+    namespace.list('pvc', 'holdfast.dev/member=brief-0001-003,holdfast.dev/retired');
+  await expect.poll(retired, { timeout: 60_000 }).toHaveLength(1);
   await unprotect(namespace.name);
   await namespace.kubectl('delete', 'memorycluster', 'brief', '--wait');
   await gone('brief', `${OWNED},secrets,persistentvolumeclaims`);

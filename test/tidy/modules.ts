@@ -216,6 +216,10 @@ export const MODULES: Record<string, Module> = {
       '#protocol/replicator',
     ],
   },
+  'src/control/safety': {
+    pure: true,
+    may: ['#api', '#base', '#control/topology', '#protocol/admin'],
+  },
   'src/control/shards': {
     pure: false,
     may: [
@@ -304,6 +308,7 @@ export const MODULES: Record<string, Module> = {
       '#control/groups',
       '#control/pki',
       '#control/resources',
+      '#control/safety',
       '#control/shards',
       '#control/snapshot',
       '#control/status',
@@ -381,6 +386,7 @@ export const MODULES: Record<string, Module> = {
       '#control/groups',
       '#control/pki',
       '#control/resources',
+      '#control/safety',
       '#control/shards',
       '#control/snapshot',
       '#control/status',

@@ -114,28 +114,6 @@ export function isReshaping({ record, members, newcomers }: ShardView): boolean 
   return newcomers.length > 0 || members.some(({ leaving = false }) => leaving);
 }
 
-/**
- * Returns the members that have left their shard, those of removed shards, and unwanted ones that never joined. A
- * missing bootstrap record does not show that a member never joined, because the record may have been deleted.
- */
-export function departedMembers(
-  memberList: readonly Member[],
-  shards: readonly ShardView[],
-  evidence: {
-    readonly isRetired: (shard: string) => boolean;
-    /** True if the member reports an empty volume, or never had one. */
-    readonly isEmpty: (member: Member) => boolean;
-  },
-): readonly Member[] {
-  const formed = shards.filter(({ record }) => record !== undefined);
-  const departed = new Map(formed.map((shard) => [shard.name, shard.departed]));
-  return memberList.filter(
-    (member) =>
-      departed.get(member.shard)?.includes(member.name) ??
-      (member.leaving === true && (evidence.isRetired(member.shard) || evidence.isEmpty(member))),
-  );
-}
-
 /** True if the member reports that its volume has never belonged to a shard. */
 export function reportsEmptyVolume(status: MemberStatus | null | undefined): boolean {
   return status?.formed === false && !status.disk.everFormed;

@@ -24,6 +24,7 @@ import {
   withMember,
   withPlaceholders,
 } from './testing/observations.ts';
+import { type KindName, pathOf } from '#kube/kinds.ts';
 
 let server: FakeApiServer;
 let client: KubeClient;
@@ -61,7 +62,7 @@ function written(): string[] {
 }
 
 /** Runs one reconcile: plans from the observed state and executes the actions. */
-async function reconcile(observed: Observed): Promise<Outcome> {
+async function reconcile(observed: Observed, refusedType = ''): Promise<Outcome> {
   server.requests.length = 0;
   const { context, actions } = plan({ ...observed, applyErrors: applyErrors.list() }, NOW);
   if (context === null) throw new Error('the spec cannot be read');
@@ -75,7 +76,16 @@ async function reconcile(observed: Observed): Promise<Outcome> {
   const companions = new CompanionObjects(env, certificates);
   const placeholders = new PlaceholderStore(client);
   const tools = { env, certificates, members, backupJobs, companions, placeholders, applyErrors };
-  return act({ ...tools, release: () => undefined }, context, observed, actions);
+  return act(
+    {
+      ...tools,
+      release: () => undefined,
+      refused: (due) => Promise.resolve(due.filter(({ type }) => type === refusedType)),
+    },
+    context,
+    observed,
+    actions,
+  );
 }
 
 /** Returns a cluster whose objects are in the API server and whose second data member is now the primary. */
@@ -221,7 +231,7 @@ test('the objects of a large cluster are written with limited concurrency', asyn
   expect(most).toBeLessThanOrEqual(50);
 });
 
-test("a removed member's StatefulSet is deleted last, and a member named in a bootstrap record is kept", async () => {
+test("a removed member's StatefulSet is deleted last, and a member that the gate refuses is kept", async () => {
   const base = running();
   for (const object of base.live.values()) store(object);
   const spec = { numReplicasPerShard: 0, storage: { reclaimPolicy: 'Delete' } };
@@ -232,13 +242,15 @@ test("a removed member's StatefulSet is deleted last, and a member named in a bo
     server.requests
       .filter(({ method }) => method === 'DELETE')
       .map(({ path }) => path.split('/').slice(-2).join('/'));
-  const records = '/api/v1/namespaces/app/configmaps';
-  const metadata = { name: 'shop-0001-identity', namespace: 'app' };
-  server.put(records, { apiVersion: 'v1', kind: 'ConfigMap', metadata });
-  await reconcile(asked);
+  const stored = new Map(
+    [...live].map(([key, object]) => [
+      key,
+      server.object(pathOf(object.kind as KindName, 'app', object.metadata.name)) ?? object,
+    ]),
+  );
+  await reconcile({ ...asked, live: stored }, 'remove-member');
   expect(deleted()).toEqual([]);
-  server.remove(records, 'shop-0001-identity');
-  await reconcile(asked);
+  await reconcile({ ...asked, live: stored });
   expect(deleted()).toEqual([
     'persistentvolumeclaims/shop-0001-002-1',
     'statefulsets/shop-0001-002',

@@ -52,6 +52,11 @@ export interface ActTools {
   readonly backupJobs: BackupJobs;
   readonly companions: CompanionObjects;
   readonly placeholders: PlaceholderStore;
+  /** Returns the actions that the safety gate refuses on current evidence; see safety/confirm.ts. */
+  readonly refused: (
+    actions: readonly Action[],
+    written: ReadonlySet<string>,
+  ) => Promise<readonly Action[]>;
   /** This cluster's apply errors, kept between reconciles. */
   readonly applyErrors: ApplyErrorTracker;
   /** Lets the reconcile of another cluster start while this one waits for members. */
@@ -83,6 +88,8 @@ export interface Outcome {
   /** True if an action unblocked the next step, so the controller should reconcile again immediately. */
   readonly progressed: boolean;
   readonly commands: readonly CommandResult[];
+  /** The actions that did not run, because they were unsafe or depended on a failed one. */
+  readonly skipped: readonly Action[];
   /** Unexpected errors. The controller throws the first one after it has written the status. */
   readonly failures: readonly Error[];
 }
@@ -99,7 +106,7 @@ export async function act(
     tools.placeholders.forget(`${context.namespace}/${context.name}`);
   }
   for (const [, phase] of Map.groupBy(actions, phaseOf)) {
-    await forEachLimited(phase, MAX_CONCURRENCY, (action) => run.attempt(action));
+    await run.attemptAll(phase);
     if (run.failures.length > 0) break;
   }
   return run;
@@ -108,6 +115,7 @@ export async function act(
 class Run implements Outcome {
   progressed = false;
   readonly commands: CommandResult[] = [];
+  readonly skipped: Action[] = [];
   readonly failures: Error[] = [];
   readonly #tools: ActTools;
   readonly #context: ClusterContext;
@@ -115,6 +123,8 @@ class Run implements Outcome {
   readonly #key: string;
   /** Objects that were not written as planned, by `Kind/name`. The value is true if the object exists. */
   readonly #unwritten = new Map<string, boolean>();
+  /** The objects that this run has created or retired. */
+  readonly #written = new Set<string>();
   /** Computed once, because each member may need a certificate. */
   #holders: CertificateHolders | undefined;
 
@@ -125,21 +135,35 @@ class Run implements Outcome {
     this.#key = `${context.namespace}/${context.name}`;
   }
 
-  async attempt(action: Action): Promise<void> {
-    const { applyErrors } = this.#tools;
-    const object = objectOf(action, this.#context.name);
-    const form = (): string => JSON.stringify(action);
-    if (this.#isBlocked(action) || (object !== '' && !applyErrors.isDue(object, form))) {
+  async attemptAll(phase: readonly Action[]): Promise<void> {
+    const { applyErrors, refused } = this.#tools;
+    const due = phase.filter((action) => {
+      const object = objectOf(action, this.#context.name);
+      return (
+        !this.#isBlocked(action) &&
+        (object === '' || applyErrors.isDue(object, () => JSON.stringify(action)))
+      );
+    });
+    const allowed = new Set(due).difference(new Set(await refused(due, this.#written)));
+    await forEachLimited(phase, MAX_CONCURRENCY, async (action) => {
+      const object = objectOf(action, this.#context.name);
+      if (!allowed.has(action)) this.skipped.push(action);
+      else if (await this.#attempt(action, object)) return;
       this.#unwritten.set(object, this.#exists(action, object));
-      return;
-    }
+    });
+  }
+
+  async #attempt(action: Action, object: string): Promise<boolean> {
     try {
       await this.#do(action);
-      applyErrors.clear(object);
     } catch (error) {
-      this.#unwritten.set(object, this.#exists(action, object));
-      this.#handleError(error, action, object, form());
+      this.#handleError(error, action, object, JSON.stringify(action));
+      return false;
     }
+    this.#tools.applyErrors.clear(object);
+    if (action.type === 'mark-retired' || !this.#observed.live.has(object))
+      this.#written.add(object);
+    return true;
   }
 
   #isBlocked(action: Action): boolean {
@@ -318,7 +342,14 @@ class Run implements Outcome {
     const object: KubeObject = manifest;
     if (manifest.kind !== 'Secret') {
       const live = this.#observed.live.get(`${manifest.kind}/${name}`);
-      const { outcome } = await applier.apply(object, live, this.#ours(manifest.kind));
+      // A write that is based on an old version of a claim could give it back an owner that Kubernetes has removed.
+      const resourceVersion =
+        manifest.kind === 'PersistentVolumeClaim' ? live?.metadata.resourceVersion : undefined;
+      const body =
+        resourceVersion === undefined
+          ? object
+          : { ...object, metadata: { ...object.metadata, resourceVersion } };
+      const { outcome } = await applier.apply(body, live, this.#ours(manifest.kind));
       if (outcome === 'created') this.progressed = true;
       return;
     }
@@ -359,9 +390,7 @@ class Run implements Outcome {
   async #remove(action: Extract<Action, { type: 'remove-member' }>): Promise<void> {
     const { client, log, secrets } = this.#tools.env;
     const { namespace, name, uid } = this.#context;
-    const { member, unless } = action;
-    // The cache may not have the bootstrap record that names the member yet.
-    if (unless !== '' && (await exists(client.get('ConfigMap', namespace, unless)))) return;
+    const { member } = action;
     const gone = async (
       kind: KindName,
       object: string,

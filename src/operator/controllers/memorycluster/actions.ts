@@ -13,6 +13,7 @@ import type { ReplicatorRequest } from '#control/resources/replicator.ts';
 import type { Owner } from '#control/topology/balance.ts';
 import type { PutPeers, RetireShard, ShardAction } from '#control/shards/actions.ts';
 import type { CaName, SignerStep } from './observed.ts';
+import type { EventInput } from '#control/status/event.ts';
 
 /** One write to a CA's Secret; see security/ca-rotation.ts. */
 export interface RotationStep {
@@ -116,6 +117,8 @@ export type Action =
   /** Label a claim or bootstrap record that is kept after its member or shard is removed. */
   | {
       readonly type: 'mark-retired';
+      /** True for the claim of a member that has left. Other claims are replaced. */
+      readonly isRemoval?: boolean;
       readonly kind: 'PersistentVolumeClaim' | 'ConfigMap';
       readonly name: string;
       readonly uid: string;
@@ -133,11 +136,6 @@ export type Action =
       readonly objects: readonly ObjectReference[];
       /** Objects that must be labeled as retired first, as `Kind/name`. */
       readonly marks: readonly string[];
-      /**
-       * If the shard has no bootstrap record, that ConfigMap's name, else ''. The removal is skipped if the ConfigMap
-       * exists by now.
-       */
-      readonly unless: string;
     }
   /** Start the backup job for the current step of a restore. */
   | {
@@ -155,6 +153,8 @@ export type Action =
       readonly pod: string;
       readonly uid: string;
       readonly force: boolean;
+      /** The claim that the next pod mounts. */
+      readonly claim: string;
     };
 
 export interface ObjectReference {
@@ -225,4 +225,15 @@ export function phaseOf(action: Action): number {
   // The new primary gets its label first, because a Service without an endpoint refuses connections.
   if (action.type === 'label-pod' && action.role === 'replica') return 5;
   return PHASES[action.type];
+}
+
+/** Omits the Events that announce these actions. Their occasion is the UID or memberId that the action names. */
+export function withoutEventsOf(
+  actions: readonly Action[],
+  events: readonly EventInput[],
+): readonly EventInput[] {
+  const occasions = new Set(
+    actions.map((one) => ('uid' in one ? one.uid : 'memberId' in one ? one.memberId : null)),
+  );
+  return events.filter(({ occasion }) => occasion === undefined || !occasions.has(occasion));
 }

@@ -21,7 +21,6 @@ import { followingPause } from '#control/topology/following/inputs.ts';
 import type { Member } from '#control/topology/members.ts';
 import { planResharding } from '#control/topology/resharding.ts';
 import type { Resharding } from '#control/topology/resharding.ts';
-import { departedMembers, reportsEmptyVolume } from '#control/topology/shard.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import { type SlotOwnership, slotOwnership } from '#control/status/facts.ts';
 import { accept } from './accept.ts';
@@ -38,12 +37,15 @@ import { placeMembers } from './membership/placement.ts';
 import type { ObservedMember, Observed } from './observed.ts';
 import { storedAssignment } from './resharding/slot-assignment.ts';
 import { viewShards } from './shard-views.ts';
-import { mayHoldData } from './storage/unbound-claims.ts';
 import { allClaimsOf, clusterIdOf, isRetired } from './storage/claims.ts';
 import { knownClusterId } from './records/records.ts';
+import { departedMembers } from '#control/safety/departed.ts';
+import type { Evidence } from '#control/safety/gate.ts';
+import { evidenceOf } from './safety/evidence.ts';
 
 export interface ClusterView extends SlotOwnership {
   readonly observed: Observed;
+  readonly evidence: Evidence;
   readonly intent: DesiredState;
   readonly context: ClusterContext;
   /** '' until the peer CA exists and is annotated with this ID. */
@@ -75,6 +77,7 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   const { cluster, object, operator } = observed;
   if (!cluster.ok) return null;
   const written = cluster.value.spec;
+  const evidence = evidenceOf(observed);
   const suspension = suspensionWait(observed, written, now);
   const intent = accept(observed, isWaiting(suspension) ? { ...written, suspend: false } : written);
   const { spec } = intent;
@@ -115,12 +118,7 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
     snapshotDigests,
     now,
   });
-  const departed = spec.suspend
-    ? []
-    : departedMembers(memberList, shards, {
-        isRetired: (shard) => observed.retired.has(shard),
-        isEmpty: (member) => isEmpty(observed, member, claimOfMember(member)),
-      });
+  const departed = spec.suspend ? [] : departedMembers(memberList, evidence);
   const members = [...new Set(memberList).difference(new Set(departed))];
   const external = externalAccess(observed, members);
   const follow = observed.previous?.follow;
@@ -132,6 +130,7 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
     migrationPause({ observed, context, shards }, now);
   return {
     observed,
+    evidence,
     intent,
     context,
     clusterId,
@@ -150,11 +149,6 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
     logStorageSize: logStorageSize(spec),
     external,
   };
-}
-
-function isEmpty({ members }: Observed, { name }: Member, claim: KubeObject | undefined): boolean {
-  const status = members.get(name)?.status ?? null;
-  return status === null ? claim === undefined || !mayHoldData(claim) : reportsEmptyVolume(status);
 }
 
 /** @param pause a message that explains why slot migration is paused; '' if it is not */

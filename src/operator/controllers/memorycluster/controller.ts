@@ -9,7 +9,7 @@ import { Warnings } from '#kube/warnings.ts';
 import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { wantedShards } from '#control/topology/capacity.ts';
-import { act } from './act.ts';
+import { act, type ActTools } from './act.ts';
 import type { CommandResult, Outcome } from './act.ts';
 import { CompanionObjects } from './companions/objects.ts';
 import { ArchiverObserver } from './archive/archiver-observer.ts';
@@ -28,6 +28,8 @@ import { ApplyErrorTracker } from './status/apply-errors.ts';
 import { ClusterGauges } from './status/gauges.ts';
 import { PodFailureFinder } from './status/pod-failures.ts';
 import { Inventory } from './records/inventory.ts';
+import { refusedActions } from './safety/confirm.ts';
+import { withoutEventsOf } from './actions.ts';
 
 /** Maximum rounds in one reconcile. Each round advances a new cluster by one step without waiting for the caches. */
 const ROUNDS = 4;
@@ -109,7 +111,9 @@ export class MemoryClusterController {
       for (const result of outcome?.commands ?? []) ran.set(result.name, runOf(result, now));
       // Record the Events for actions now. The next round, or the reconcile after a conflict, may not plan these
       // actions again.
-      const actionEvents = events.filter(({ occasion }) => occasion !== undefined);
+      const actionEvents = withoutEventsOf(outcome?.skipped ?? [], events).filter(
+        ({ occasion }) => occasion !== undefined,
+      );
       for (const event of actionEvents) await this.#env.recorder.record(object, event);
       const mayRepeat = round < ROUNDS && performance.now() < untilMs;
       if (outcome?.progressed === true && outcome.failures.length === 0 && mayRepeat) continue;
@@ -185,7 +189,10 @@ export class MemoryClusterController {
       applyErrors: this.#applyErrorsOf(key),
       release,
     };
-    return act(tools, context, observed, actions);
+    const readers = { ...tools, inventory: this.#inventory };
+    const refused: ActTools['refused'] = (due, written) =>
+      refusedActions(readers, observed, due, written);
+    return act({ ...tools, refused }, context, observed, actions);
   }
 
   #applyErrorsOf(key: string): ApplyErrorTracker {

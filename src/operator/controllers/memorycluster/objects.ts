@@ -4,13 +4,7 @@
  * until the rollout reaches the member (rollout/rollout.ts). An operator upgrade therefore restarts no member by
  * itself. Pure.
  */
-import {
-  ANNOTATIONS,
-  claimName,
-  identityConfigMapName,
-  LABELS,
-  memberServiceName,
-} from '#api/names.ts';
+import { ANNOTATIONS, claimName, LABELS, memberServiceName } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { ownedBy } from '#kube/apply.ts';
 import { numberAt, stringAt } from '#kube/object.ts';
@@ -41,7 +35,14 @@ import {
   needsRecreation,
   withAllowedChanges,
 } from './storage/unbound-claims.ts';
-import { allClaimsOf, claimsOf, clusterIdOf, isRetired, templateClaim } from './storage/claims.ts';
+import {
+  allClaimsOf,
+  claimsOf,
+  clusterIdOf,
+  isRetired,
+  templateClaim,
+  keepsClaims,
+} from './storage/claims.ts';
 import { claimNotes } from './records/claim-notes.ts';
 
 /**
@@ -102,8 +103,7 @@ function memberActions(view: ClusterView, holdsVolumes: boolean, now: string): r
 }
 
 /**
- * Deletes the objects of members that have left. With `reclaimPolicy: Retain`, their claims are kept and labeled as
- * retired.
+ * Deletes the objects of members that have left. Claims that are kept are labeled as retired.
  */
 function removals(view: ClusterView): readonly Action[] {
   const { observed, context } = view;
@@ -118,18 +118,18 @@ function removals(view: ClusterView): readonly Action[] {
         !isRetired(claim),
     );
     const service = observed.live.get(`Service/${memberServiceName(member.name)}`);
-    const isKept = context.spec.storage.reclaimPolicy === 'Retain';
+    const isKept = keepsClaims(context.spec);
     const marks = isKept ? claims.map(({ metadata }) => metadata) : [];
     const going = [
       ...(isKept ? [] : claims),
       ...(service !== undefined && isOurs(service) ? [service] : []),
       ...(set === undefined && pod !== null ? [{ kind: 'Pod', metadata: pod }] : []),
     ];
-    const hasRecord = observed.records.has(member.shard) || observed.retired.has(member.shard);
     return [
       ...marks.map(
         ({ name, uid = '' }): Action => ({
           type: 'mark-retired',
+          isRemoval: true,
           kind: 'PersistentVolumeClaim',
           name,
           uid,
@@ -146,7 +146,6 @@ function removals(view: ClusterView): readonly Action[] {
           uid: metadata.uid ?? '',
         })),
         marks: marks.map(({ name }) => `PersistentVolumeClaim/${name}`),
-        unless: hasRecord ? '' : identityConfigMapName(context.name, member.shard),
       },
     ];
   });

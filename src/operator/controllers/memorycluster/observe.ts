@@ -6,12 +6,12 @@ import { withDefaultLocation } from '#api/default-location.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { ANNOTATIONS, CONTAINERS, LABELS, podName } from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
-import { itemNamed, keyOf, listAt, stringAt } from '#kube/object.ts';
+import { itemNamed, keyOf, listAt, stringAt, fieldAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { INDEX, parsed } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
-import { REFERENCED_SECRET_MS, secretBytes } from '#operator/controllers/secrets.ts';
+import { REFERENCED_SECRET_MS, secretBytes, secretText } from '#operator/controllers/secrets.ts';
 import { ENCRYPTION_KEY, encryptionKeyProblem } from '#control/resources/encryption-key.ts';
 import type { ObservedNode } from '#control/topology/eligible-nodes.ts';
 import type { ArchiverObserver } from './archive/archiver-observer.ts';
@@ -46,6 +46,7 @@ import { claimsOf, SETTLED_MS } from './status/pod-failures.ts';
 import type { PodFailureFinder } from './status/pod-failures.ts';
 import type { Inventory } from './records/inventory.ts';
 import { recordsOf } from './records/records.ts';
+import { fingerprintsIn } from '#protocol/auth/key-fingerprint.ts';
 
 export interface ObserveTools {
   readonly env: ControllerEnv;
@@ -197,7 +198,7 @@ function observePlaceholders(
   };
 }
 
-function observePod(pod: KubeObject, nodes: ReadonlyMap<string, ObservedNode>): ObservedPod {
+export function observePod(pod: KubeObject, nodes: ReadonlyMap<string, ObservedNode>): ObservedPod {
   const { name, uid = '', labels = {}, annotations = {}, deletionTimestamp } = pod.metadata;
   const conditions = listAt(pod, 'status', 'conditions');
   const condition = (type: string): unknown =>
@@ -210,6 +211,12 @@ function observePod(pod: KubeObject, nodes: ReadonlyMap<string, ObservedNode>): 
     ready: stringAt(condition('Ready'), 'status') === 'True',
     readySince: stringAt(condition('Ready'), 'lastTransitionTime'),
     deleting: deletionTimestamp !== undefined,
+    isRunning:
+      fieldAt(
+        itemNamed(CONTAINERS.member, pod, 'status', 'containerStatuses'),
+        'state',
+        'running',
+      ) !== undefined,
     specHash: annotations[ANNOTATIONS.specHash] ?? '',
     certificatesVersion: annotations[ANNOTATIONS.certificates] ?? '',
     restartedAt: annotations[ANNOTATIONS.restartedAt] ?? '',
@@ -231,7 +238,7 @@ function hasLasted(condition: unknown): boolean {
   return stringAt(condition, 'status') === 'False' && Date.now() - since >= SETTLED_MS;
 }
 
-async function observeEncryption(
+export async function observeEncryption(
   env: ControllerEnv,
   namespace: string,
   name: string,
@@ -244,6 +251,11 @@ async function observeEncryption(
   const bytes = secretBytes(secret, ENCRYPTION_KEY);
   const wrong =
     bytes === null ? 'the key is missing' : encryptionKeyProblem(new TextDecoder().decode(bytes));
-  if (wrong === null) return { problem: null, message: '' };
+  if (wrong === null)
+    return {
+      problem: null,
+      message: '',
+      keys: fingerprintsIn(secretText(secret, ENCRYPTION_KEY)),
+    };
   return { problem: 'SecretInvalid', message: `Secret ${name}, key ${ENCRYPTION_KEY}: ${wrong}` };
 }

@@ -146,6 +146,8 @@ export interface ObservedPod {
   /** When `ready` last changed (RFC 3339); '' if unknown. */
   readonly readySince: string;
   readonly deleting: boolean;
+  /** True if the kubelet reports the member's container as running. */
+  readonly isRunning?: boolean;
   readonly specHash: string;
   /** Identifies the certificates for which the operator last asked the kubelet to update the pod's Secrets. */
   readonly certificatesVersion?: string;
@@ -182,6 +184,8 @@ export interface ObservedMember {
 /** The state of the Secret of `storage.encryption`; null if none is set. */
 export type EncryptionState = {
   readonly problem: 'SecretNotFound' | 'SecretInvalid' | null;
+  /** The fingerprints of the keys of a valid Secret, in its order. */
+  readonly keys?: readonly string[];
   /** Never includes the Secret's content. */
   readonly message: string;
 } | null;

@@ -9,7 +9,7 @@ import type { ClusterContext } from '#control/resources/manifest.ts';
 import type { EventInput } from '#control/status/event.ts';
 import { failoverActions } from '#control/shards/commands.ts';
 import { reshardingEvents, shardEvents } from '#control/status/shard-events.ts';
-import { phaseOf } from './actions.ts';
+import { phaseOf, withoutEventsOf } from './actions.ts';
 import type { Action } from './actions.ts';
 import { archiveEvents, archiverActions, reportArchive } from './archive/archiver-plan.ts';
 import { expiredWaitEvents } from './archive/waits.ts';
@@ -39,6 +39,8 @@ import { report, reportUnreadable } from './status/report.ts';
 import { planDeletion } from './storage/deletion.ts';
 import { goneVolumes, replacementOf, goneVolumeEvent } from './storage/lost-volumes.ts';
 import { planVolumes } from './storage/undersized-volumes.ts';
+import { refusalOf } from './safety/steps.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 
 export interface Plan {
   /** Sorted by phase; see {@link phaseOf}. */
@@ -152,7 +154,38 @@ export function plan(observed: Observed, now: string): Plan {
   ]);
   const requeueAfterMs =
     followRequeueMs(view, following) ?? (follows ? BUSY_MS : requeueAfter(view, status));
-  return { actions, status, events, context, requeueAfterMs, finalizers, upgradeState };
+  return {
+    ...throughGate(view, { actions, status, events }),
+    context,
+    requeueAfterMs,
+    finalizers,
+    upgradeState,
+  };
+}
+
+type Effects = Pick<Plan, 'actions' | 'status' | 'events'>;
+
+/** Omits the actions that the safety gate refuses, and adds its reasons to the condition `Reconciling`. */
+function throughGate(
+  { observed, evidence }: ClusterView,
+  { actions, status, events }: Effects,
+): Effects {
+  const refusals = actions.map((action) => refusalOf(action, observed, evidence));
+  const reasons = [...new Set(refusals)].filter((why) => why !== '');
+  if (reasons.length === 0) return { actions, status, events };
+  const conditions = status.conditions.map((one) =>
+    one.type === 'Reconciling'
+      ? { ...one, message: `${one.message}; ${truncatedList(reasons, '; ')}` }
+      : one,
+  );
+  return {
+    actions: actions.filter((_, at) => refusals[at] === ''),
+    status: { ...status, conditions },
+    events: withoutEventsOf(
+      actions.filter((_, at) => refusals[at] !== ''),
+      events,
+    ),
+  };
 }
 
 function inPhases(actions: readonly Action[]): readonly Action[] {

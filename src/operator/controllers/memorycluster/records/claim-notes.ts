@@ -8,7 +8,9 @@ import type { Member } from '#control/topology/members.ts';
 import { reportsEmptyVolume } from '#control/topology/shard.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { isMarkedEmpty } from '#operator/controllers/memorycluster/storage/claims.ts';
+import { isMarkedEmpty, listedIn } from '#operator/controllers/memorycluster/storage/claims.ts';
+import { whyUnsafe } from '#control/safety/gate.ts';
+import { notedRemovals } from './records.ts';
 
 /** @param claim the member's newest claim, if it exists yet */
 export function claimNotes(
@@ -21,7 +23,11 @@ export function claimNotes(
   const status = seen?.pod?.claim === claim?.metadata.name ? (seen?.status ?? null) : null;
   const isEmpty =
     status === null ? claim === undefined || isMarkedEmpty(claim) : reportsEmptyVolume(status);
+  // A member of an earlier version reports no keys, and may need every key that was ever first in the Secret.
+  const first = status === null ? [] : (observed.encryption?.keys?.slice(0, 1) ?? []);
+  const keys = status?.neededKeys ?? new Set([...listedIn(claim, ANNOTATIONS.keys), ...first]);
   return withoutEmpty({
+    [ANNOTATIONS.keys]: [...keys].toSorted().join(),
     [ANNOTATIONS.memberId]:
       status?.memberId ?? claim?.metadata.annotations?.[ANNOTATIONS.memberId] ?? '',
     [ANNOTATIONS.empty]: isEmpty ? 'true' : '',
@@ -29,6 +35,13 @@ export function claimNotes(
   });
 }
 
-function removedShards({ observed }: ClusterView): readonly string[] {
-  return [...observed.retired.keys()].toSorted();
+/** The note is permanent, so it needs the same proof as the removal. */
+function removedShards({ observed, evidence }: ClusterView): readonly string[] {
+  if (observed.retired.size === 0) return [];
+  const noted = notedRemovals(observed);
+  return [...observed.retired.keys()]
+    .filter(
+      (shard) => noted.has(shard) || whyUnsafe({ step: 'remove-shard', shard }, evidence) === '',
+    )
+    .toSorted();
 }

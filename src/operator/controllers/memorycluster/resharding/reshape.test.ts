@@ -188,7 +188,6 @@ test('when replicas are removed, a leaving primary switches over first, and recl
   const action = without.actions.find(({ type }) => type === 'remove-member');
   expect(action).toMatchObject({
     objects: [{ kind: 'PersistentVolumeClaim', name: 'shop-0001-002-1' }],
-    unless: '',
   });
 });
 
@@ -218,7 +217,7 @@ test('members that are removed from the spec before the shard is formed are dele
   const result = plan(desired, NOW);
   expect(planned(result)).toContain('remove-member shop-0001-002');
   expect(result.actions.find(({ type }) => type === 'remove-member')).toMatchObject({
-    unless: 'shop-0001-identity',
+    marks: ['PersistentVolumeClaim/shop-0001-002-1'],
   });
   expect(memberListOf(desired, result.context?.spec ?? never()).map(({ name }) => name)).toEqual([
     'shop-0001-001',

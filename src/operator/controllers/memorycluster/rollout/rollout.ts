@@ -25,6 +25,8 @@ import type { RolloutMember } from '#control/topology/rollout.ts';
 import { areSlotsMigrating, isStuck, strandedShards } from './exclusion.ts';
 import { cannotWait, holdsChangesBack } from './maintenance.ts';
 import type { RolloutPlan, SchedulingPlan } from './rollout-plan.ts';
+import { whyUnsafe } from '#control/safety/gate.ts';
+import { restartStep } from '#operator/controllers/memorycluster/safety/steps.ts';
 
 type Turn = Pick<RolloutPlan, 'actions' | 'events' | 'waitingFor'>;
 
@@ -42,9 +44,10 @@ export function planRollout(
   now: string,
 ): RolloutPlan {
   const holdsBack = holdsChangesBack(view, now);
-  // Leaving members are not restarted.
+  // A leaving member is restarted only if it does not run, because its removal may need its answer or its vote.
   const existing = (view.context.spec.suspend ? [] : view.members).filter(
-    (member) => member.leaving !== true && liveSet(view, member) !== undefined,
+    (member) =>
+      liveSet(view, member) !== undefined && (member.leaving !== true || needsRepair(view, member)),
   );
   const changing = existing.filter((member) => !isCurrent(view, member));
   const due = new Set(changing.filter((member) => !holdsBack || cannotWait(view, member, now)));
@@ -55,8 +58,11 @@ export function planRollout(
   const awaited = existing.filter(({ shard }) => !stranded.has(shard));
   const isRepair = ({ name }: Member): boolean => !isHealthy(view.observed.members.get(name));
   // A new template may repair a shard without a majority. A requested restart cannot, and an empty disk makes it worse.
-  const mayGo = (member: Member): boolean =>
-    (due.has(member) && !givesUpDisk(view, member)) || canSpare(view, member);
+  const mayGo = (member: Member): boolean => {
+    const step = restartStep(view.observed, member.name, wantedClaim(view, member));
+    if (whyUnsafe({ step, member }, view.evidence) !== '') return false;
+    return (due.has(member) && step === 'restart') || canSpare(view, member);
+  };
   const scheduling = planScheduling(view, changing, outdated, now);
   const fitting = [...outdated].filter((member) => !waitsForCapacity(view, scheduling, member));
   const going = new Set(
@@ -95,10 +101,8 @@ function waitsForCapacity(
   return waiting.has(name) || (isPrimary && members.some((other) => waiting.has(other.name)));
 }
 
-/** Returns true if the member is running on its old claim and would restart with an empty disk. */
-function givesUpDisk(view: ClusterView, member: Member): boolean {
-  const pod = view.observed.members.get(member.name)?.pod ?? null;
-  return pod !== null && pod.ip !== '' && pod.claim !== wantedClaim(view, member);
+function needsRepair(view: ClusterView, member: Member): boolean {
+  return view.observed.members.get(member.name)?.status === null && !isCurrent(view, member);
 }
 
 function returning({ observed }: ClusterView, members: readonly Member[]): readonly string[] {
@@ -175,6 +179,7 @@ function restart(view: ClusterView, member: Member, isRequested: boolean): Turn 
     pod: pod.name,
     uid: pod.uid,
     force: !isHealthy(observedMember),
+    claim: wantedClaim(view, member),
   });
   const note = `restarting ${pod.name} ${isRequested ? 'as requested' : 'to apply its new pod template'}`;
   const event: EventInput = {

@@ -3,6 +3,8 @@ import { ANNOTATIONS, LABELS } from '#api/names.ts';
 import { parseMemberName } from '#control/topology/members.ts';
 import { itemNamed, type KubeObject, stringAt } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { mayHoldData } from './unbound-claims.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 
 /** Returns the unretired claims that are labeled with the cluster's name, whichever cluster ID they have. */
 export function claimsOf(observed: Pick<Observed, 'live'>): readonly KubeObject[] {
@@ -44,4 +46,14 @@ export function isMarkedEmpty({ metadata }: KubeObject): boolean {
 /** Returns the items of an annotation that is a list with commas. */
 export function listedIn(claim: KubeObject | undefined, annotation: string): readonly string[] {
   return claim?.metadata.annotations?.[annotation]?.split(',') ?? [];
+}
+
+/** Kubernetes destroys the volume of such a claim as soon as no pod mounts it. */
+export function isTerminating(claim: KubeObject): boolean {
+  return claim.metadata.deletionTimestamp !== undefined && mayHoldData(claim);
+}
+
+/** True if the operator must not delete the claims that members have left. */
+export function keepsClaims({ storage, deletionProtection }: MemoryClusterSpec): boolean {
+  return storage.reclaimPolicy === 'Retain' || deletionProtection;
 }

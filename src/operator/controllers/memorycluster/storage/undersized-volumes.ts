@@ -29,7 +29,7 @@ import type { Member } from '#control/topology/members.ts';
 import { nextRolloutStep } from '#control/topology/rollout.ts';
 import { isReshaping } from '#control/topology/shard.ts';
 import type { ShardView } from '#control/topology/shard.ts';
-import { allClaimsOf, clusterIdOf } from './claims.ts';
+import { allClaimsOf, clusterIdOf, keepsClaims } from './claims.ts';
 
 /** Part of the API server's error message. A new claim would not fix a rejection by a quota or a webhook. */
 const CANNOT_EXPAND = 'must support resize';
@@ -184,9 +184,9 @@ function isFullyReplicated(shard: ShardView): boolean {
   return followers.filter(({ caughtUp }) => caughtUp).length === members.length - 1;
 }
 
-/** Deletes the replaced claims, unless `reclaimPolicy` is `Retain`. */
+/** Deletes the replaced claims, unless the cluster keeps them. */
 function removals({ observed, context, clusterId }: ClusterView): readonly Action[] {
-  if (context.spec.storage.reclaimPolicy === 'Retain') return [];
+  if (keepsClaims(context.spec)) return [];
   return allClaimsOf(observed).flatMap((claim): readonly Action[] => {
     const { name, uid = '', deletionTimestamp } = claim.metadata;
     if (!wasReplaced(claim) || clusterIdOf(claim) !== clusterId) return [];

@@ -1,0 +1,59 @@
+/** Converts the observed state of a cluster to the evidence of the safety gate. Pure. */
+import { ANNOTATIONS } from '#api/names.ts';
+import type { Evidence, MemberEvidence } from '#control/safety/gate.ts';
+import { parseMemberName } from '#control/topology/members.ts';
+import { fieldAt, type KubeObject } from '#kube/object.ts';
+import type { Observed, ObservedMember } from '#operator/controllers/memorycluster/observed.ts';
+import { knownClusterId } from '#operator/controllers/memorycluster/records/records.ts';
+import {
+  allClaimsOf,
+  isRetired,
+  isTerminating,
+  listedIn,
+  memberOf,
+} from '#operator/controllers/memorycluster/storage/claims.ts';
+import { mayHoldData } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
+
+export function evidenceOf(observed: Observed): Evidence {
+  const { object, records, retired } = observed;
+  const claims = Map.groupBy(
+    allClaimsOf(observed),
+    ({ metadata }) => memberOf(metadata.name)?.name,
+  );
+  const members = [...observed.members.values()].flatMap((seen) =>
+    memberEvidence(observed, seen, claims.get(seen.name) ?? []),
+  );
+  return {
+    clusterId: knownClusterId(observed),
+    isProtected: fieldAt(object, 'spec', 'deletionProtection') === true,
+    shards: Map.groupBy(members, ({ shard }) => shard),
+    records,
+    retired,
+  };
+}
+
+function memberEvidence(
+  { encryption }: Observed,
+  { name, pod, status }: ObservedMember,
+  claims: readonly KubeObject[],
+): readonly MemberEvidence[] {
+  const member = parseMemberName(name);
+  if (member === undefined) return [];
+  const mounted = claims.find(({ metadata }) => metadata.name === pod?.claim);
+  const needed =
+    status?.neededKeys ??
+    listedIn(mounted ?? claims.find((one) => !isRetired(one)), ANNOTATIONS.keys);
+  const isStopped = pod === null || pod.deleting || (status === null && pod.isRunning !== true);
+  const isDoomed = mounted !== undefined && isTerminating(mounted);
+  return [
+    {
+      ...member,
+      status,
+      volume: isDoomed ? 'deleting' : claims.some(mayHoldData) ? 'present' : 'none',
+      process: isStopped ? 'stopped' : pod.ready ? 'ready' : 'running',
+      missingKeys: needed
+        .filter((key) => encryption?.keys?.includes(key) !== true)
+        .map((key) => key.split(':')[0]),
+    },
+  ];
+}
