@@ -314,6 +314,8 @@ export const CLUSTER_CONDITIONS = {
     reasons: {
       Creating: BEING_FORMED,
       Updating: 'Users are being applied.',
+      SuspensionUnsafe:
+        'A suspension waits until every member can start again. See the condition `Restartable`.',
       AwaitingArchive:
         'A suspension waits until the log is archived, for at most a minute beyond the archive interval.',
       ReplacingMember: 'A member that lost its disk is being replaced.',

@@ -37,11 +37,12 @@ import { placeMembers } from './membership/placement.ts';
 import type { ObservedMember, Observed } from './observed.ts';
 import { storedAssignment } from './resharding/slot-assignment.ts';
 import { viewShards } from './shard-views.ts';
-import { allClaimsOf, clusterIdOf, isRetired } from './storage/claims.ts';
+import { allClaimsOf, clusterIdOf, isRetired, isTerminating } from './storage/claims.ts';
 import { knownClusterId } from './records/records.ts';
 import { departedMembers } from '#control/safety/departed.ts';
-import type { Evidence } from '#control/safety/gate.ts';
+import { type Evidence, whyUnsafe } from '#control/safety/gate.ts';
 import { evidenceOf } from './safety/evidence.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 
 export interface ClusterView extends SlotOwnership {
   readonly observed: Observed;
@@ -67,6 +68,8 @@ export interface ClusterView extends SlotOwnership {
   readonly seeding: Seeding | null;
   /** While a suspension waits for the archiver, `context.spec.suspend` is false. */
   readonly suspension: ArchiveWait | null;
+  /** Why a requested suspension would lose data, or ''. It waits in the same way. */
+  readonly unsafeSuspension: string;
   readonly logStorageSize: string;
   /** null if clients outside Kubernetes have no access. */
   readonly external: ExternalAccess | null;
@@ -78,8 +81,10 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   if (!cluster.ok) return null;
   const written = cluster.value.spec;
   const evidence = evidenceOf(observed);
-  const suspension = suspensionWait(observed, written, now);
-  const intent = accept(observed, isWaiting(suspension) ? { ...written, suspend: false } : written);
+  const unsafeSuspension = written.suspend ? whyNotSuspended(evidence) : '';
+  const suspension = unsafeSuspension === '' ? suspensionWait(observed, written, now) : null;
+  const keepsRunning = unsafeSuspension !== '' || isWaiting(suspension);
+  const intent = accept(observed, keepsRunning ? { ...written, suspend: false } : written);
   const { spec } = intent;
   const { name, namespace = '', uid = '' } = object.metadata;
   const context: ClusterContext = {
@@ -146,9 +151,20 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
     restoration,
     seeding,
     suspension,
+    unsafeSuspension,
     logStorageSize: logStorageSize(spec),
     external,
   };
+}
+
+function whyNotSuspended(evidence: Evidence): string {
+  const reasons = [...evidence.shards.values()]
+    .flat()
+    .map((member) => whyUnsafe({ step: 'suspend', member }, evidence));
+  return truncatedList(
+    reasons.filter((why) => why !== ''),
+    '; ',
+  );
 }
 
 /** @param pause a message that explains why slot migration is paused; '' if it is not */
@@ -212,9 +228,9 @@ function wantedId(observed: Observed, intent: DesiredState): string {
 }
 
 /**
- * Returns the generation of each member's newest claim, or 1 if it has none. If that claim is retired, returns the next
- * generation, so that a member that is added again starts with an empty disk. A claim of another cluster counts only if
- * the member has no claim of `clusterId`.
+ * Returns the generation of each member's newest claim, or 1 if it has none. If that claim is retired or being deleted,
+ * returns the next generation, so that the rollout gives the member an empty disk. A claim of another cluster counts
+ * only if the member has no claim of `clusterId`.
  */
 function newestClaims(
   observed: Observed,
@@ -232,7 +248,10 @@ function newestClaims(
     if (known === undefined || (withOwn.has(member) && !isOwn(claim))) continue;
     if (isOwn(claim)) withOwn.add(member);
     const generation = claimGeneration(member, name) ?? 1;
-    newest.set(member, Math.max(known, isRetired(claim) ? generation + 1 : generation));
+    newest.set(
+      member,
+      Math.max(known, isRetired(claim) || isTerminating(claim) ? generation + 1 : generation),
+    );
   }
   return newest;
 }

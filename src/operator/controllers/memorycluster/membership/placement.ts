@@ -10,6 +10,7 @@ import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { zoneSpreadOf } from '#operator/controllers/memorycluster/scheduling/live-spread.ts';
 import type { Member } from '#control/topology/members.ts';
 import { assignZones, usableZones, type ZoneSpread } from '#control/topology/zones.ts';
+import { isRetired, isTerminating } from '#operator/controllers/memorycluster/storage/claims.ts';
 
 /** Matches the message of older and newer schedulers when a volume is not accessible from a node. */
 export const VOLUME_ELSEWHERE = /volume node affinity|PersistentVolume's node affinity/;
@@ -35,7 +36,8 @@ export function placeMembers(
   const free = members.filter((member) => {
     const claim = claimAt(placing, member);
     if (!isPlaced(claim)) {
-      const zone = zoneOf(claim) || destinationOf(placing, member);
+      const zone =
+        zoneOf(claim) || destinationOf(placing, member) || zoneOfDeleted(placing, member);
       if (zone !== '' && (usable.length === 0 || usable.includes(zone))) {
         fixed.set(member.name, zone);
       }
@@ -75,6 +77,14 @@ export function memberZoneSpread(placing: Placing, member: Pick<Member, 'name'>)
 /** Returns the zone for which the member's previous claim was retired, or ''. */
 function destinationOf(placing: Placing, member: Pick<Member, 'name'>): string {
   return claimAt(placing, member, -1)?.metadata.annotations?.[ANNOTATIONS.nextZone] ?? '';
+}
+
+/** A claim that replaces a deleted one stays in its zone, so that the shard is spread throughout the replacement. */
+function zoneOfDeleted(placing: Placing, member: Pick<Member, 'name'>): string {
+  const previous = claimAt(placing, member, -1);
+  return previous !== undefined && isTerminating(previous) && !isRetired(previous)
+    ? zoneOf(previous)
+    : '';
 }
 
 function claimAt(

@@ -124,7 +124,7 @@ export function evaluateConditions(findings: Findings, now: string): readonly Cl
     findings.archive?.condition ?? null,
     findings.following.condition,
     paused(findings),
-    awaitingArchive(findings) ?? withHeldSlots(reconciling(findings), findings),
+    waitingSuspension(findings) ?? withHeldSlots(reconciling(findings), findings),
     stalled(findings, quorumHealthy),
     nodesDown(view.observed.outages),
     cpuLimited(findings),
@@ -397,7 +397,11 @@ function describeApplyError({ object, message }: ApplyError): string {
   return message.includes(name) ? message : `${kind} ${name}: ${message}`;
 }
 
-function awaitingArchive({ view }: Findings): ClusterIntent | null {
+function waitingSuspension({ view }: Findings): ClusterIntent | null {
+  if (view.unsafeSuspension !== '') {
+    const message = `the suspension waits, because ${view.unsafeSuspension}`;
+    return { type: 'Reconciling', status: 'True', reason: 'SuspensionUnsafe', message };
+  }
   if (!isWaiting(view.suspension)) return null;
   const message = 'the cluster is suspended as soon as its log is archived';
   return { type: 'Reconciling', status: 'True', reason: 'AwaitingArchive', message };
