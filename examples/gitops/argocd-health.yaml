@@ -24,6 +24,7 @@ data:
       { "Paused", "True", "Suspended" },
       { "Accepted", "False", "Degraded" },
       { "Stalled", "True", "Degraded" },
+      { "Restartable", "False", "Degraded" },
       { "Reconciling", "True", "Progressing" },
       { "Ready", "False", "Degraded" },
       { "Ready", "Unknown", "Degraded" },

@@ -19,7 +19,14 @@ const BACKUPS = { volumeClaim: { name: 'backups', path: 'first' } };
 const SHOP = { numReplicasPerShard: 0, aclName: 'staff', backups: BACKUPS };
 
 /** The conditions that describe pods, zones, volumes, Secrets and schedules, which local mode does not have. */
-const ONLY_ON_KUBERNETES = ['ZoneSpread', 'StorageFits', 'TLSReady', 'BackupHealthy', 'Paused'];
+const ONLY_ON_KUBERNETES = [
+  'ZoneSpread',
+  'StorageFits',
+  'Restartable',
+  'TLSReady',
+  'BackupHealthy',
+  'Paused',
+];
 /** The fields of each kind's status that depend on neither addresses, IDs nor times. */
 const COMPARED: Partial<Record<Kind, readonly string[]>> = {
   MemoryCluster: ['phase', 'ready', 'inactiveFields'],

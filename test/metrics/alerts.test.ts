@@ -402,6 +402,11 @@ const SCENARIOS: readonly Scenario[] = [
   ...PLACEMENT_SCENARIOS,
   ...TIERING_SCENARIOS,
   {
+    what: 'NotRestartable: fires until every member can start again',
+    series: { operator_memorycluster_restartable: '1x5 0x10 1x10' },
+    fires: { '7m': [], '10m': ['HoldfastNotRestartable'], '20m': [] },
+  },
+  {
     what: 'BackupsFail: fires until a backup succeeds',
     series: { operator_memorycluster_backup_healthy: '1x5 0x90 1x20' },
     fires: { '1h': [], '1h10m': ['HoldfastBackupsFail'], '1h40m': [] },

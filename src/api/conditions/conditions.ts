@@ -10,6 +10,7 @@ import { TLS_READY } from './tls.ts';
 import { EXTERNAL_READY } from './external.ts';
 import { GROUP_REFUSALS, PARAMETER_GROUP_SYNCED } from './groups.ts';
 import { TOKEN_LOGIN_READY } from './token-login.ts';
+import { RESTARTABLE } from './restartable.ts';
 
 /** The meaning of a reason, with a remedy if the user can act on it. Both are Markdown. */
 export type ReasonInfo = string | readonly [meaning: string, remedy: string];
@@ -298,6 +299,7 @@ export const CLUSTER_CONDITIONS = {
   BackupHealthy: BACKUP_HEALTHY,
   ArchiveHealthy: ARCHIVE_HEALTHY,
   Following: FOLLOWING,
+  Restartable: RESTARTABLE,
   Paused: {
     meaning:
       'The operator only updates the status and the role labels that the primary Service selects.',

@@ -110,6 +110,7 @@ export const PROBLEMS = [
   'Ready',
   'QuorumHealthy',
   'SlotsAssigned',
+  'Restartable',
   'Accepted',
   'MembersReachable',
   'ACLSynced',

@@ -8,6 +8,30 @@ const isLeader = `holdfast_operator_is_leader{namespace="${RELEASE_NAMESPACE}"}`
 
 export const OPERATOR_ALERTS: readonly Alert[] = [
   {
+    name: 'HoldfastNotRestartable',
+    severity: 'critical',
+    for: '2m',
+    expression:
+      'max by (cluster, namespace, memorycluster) (holdfast_operator_memorycluster_restartable) == 0',
+    summary:
+      'Members of {{ $labels.namespace }}/{{ $labels.memorycluster }} would not survive a restart',
+    description:
+      'A claim is being deleted, or an encryption key is missing. Delete no pod and drain no node. Check the Restartable condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}',
+    runbook: {
+      meaning:
+        'A member loses its copy of the data when its pod stops. The operator does not suspend the cluster or restart that member on its volume.',
+      diagnose: [
+        'Run `kubectl describe memorycluster <cluster>` and read the `Restartable` and `Stalled` conditions.',
+      ],
+      fix: [
+        'Create a Snapshot ([Back up](how-to/back-up.md)).',
+        'For `ClaimDeleted`, end a pause and repair unhealthy members, so that the operator can replace the claims.',
+        'For `KeyMissing`, put the key back into the Secret.',
+      ],
+      whenToIgnore: 'If you are deleting the cluster together with its data.',
+    },
+  },
+  {
     name: 'HoldfastBackupsFail',
     severity: 'warning',
     for: '1h',

@@ -91,6 +91,12 @@ export const METRICS = {
     unit: '',
     labels: ['namespace', 'memorycluster'],
   },
+  memorycluster_restartable: {
+    type: 'gauge',
+    help: '0 if a member could not start again, because its claim is being deleted or an encryption key is missing.',
+    unit: '',
+    labels: ['namespace', 'memorycluster'],
+  },
   memorycluster_stalled: {
     type: 'gauge',
     help: '1 if the operator cannot make progress on the cluster until an administrator intervenes.',

@@ -126,6 +126,7 @@ test('status of a stable cluster', () => {
     'SlotsAssigned=True',
     'ZoneSpread=True',
     'StorageFits=True',
+    'Restartable=True',
     'ACLSynced=True',
     'TLSReady=True',
     'MembersReachable=True',

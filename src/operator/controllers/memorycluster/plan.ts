@@ -221,6 +221,7 @@ const EVENT_CONDITIONS: Readonly<Record<string, 'True' | 'False'>> = {
   SlotsAssigned: 'True',
   ZoneSpread: 'True',
   StorageFits: 'True',
+  Restartable: 'True',
   ACLSynced: 'True',
   TokenLoginReady: 'True',
   ParameterGroupSynced: 'True',

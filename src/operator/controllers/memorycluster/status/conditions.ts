@@ -56,6 +56,7 @@ import { nodesDown } from './outages.ts';
 import { hasMajority, quorum } from '#control/status/quorum.ts';
 import { tokenLoginReady } from './token-login.ts';
 import { clusterIdOf } from '#operator/controllers/memorycluster/storage/claims.ts';
+import { restartable } from '#operator/controllers/memorycluster/safety/restartable.ts';
 
 /** The inputs from which the conditions are computed. */
 export interface Findings {
@@ -114,6 +115,7 @@ export function evaluateConditions(findings: Findings, now: string): readonly Cl
     slots(findings),
     zones(findings),
     storage(findings),
+    restartable(view),
     aclSynced(facts),
     tokenLoginReady(view, findings.settings),
     parameterGroupSynced(view, findings.settings),

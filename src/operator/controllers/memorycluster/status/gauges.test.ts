@@ -97,6 +97,7 @@ test('all series of a deleted cluster are removed', async () => {
     `backup_timestamp_seconds{*} ${seconds + 10}`,
     `backup_verified_timestamp_seconds{*} ${seconds + 20}`,
     'ready{*} 1',
+    'restartable{*} 1',
     'shard_serving{*,shard="0001"} 1',
     'shards{*,ready="false"} 1',
     'shards{*,ready="true"} 1',

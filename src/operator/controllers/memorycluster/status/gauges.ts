@@ -73,6 +73,11 @@ function stateSeries(status: MemoryClusterStatus, labels: Labels): Series[] {
   const shards = 'memorycluster_shards';
   return [
     { name: 'memorycluster_ready', labels, value: is('Ready') },
+    {
+      name: 'memorycluster_restartable',
+      labels,
+      value: conditionOf(status, 'Restartable')?.status === 'False' ? 0 : 1,
+    },
     { name: 'memorycluster_stalled', labels, value: is('Stalled') },
     { name: shards, labels: { ...labels, ready: 'true' }, value: serving },
     { name: shards, labels: { ...labels, ready: 'false' }, value: all - serving },
