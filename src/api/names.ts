@@ -130,6 +130,7 @@ export const FINALIZERS = {
   deletionProtection: 'holdfast.dev/deletion-protection',
   finalSnapshot: 'holdfast.dev/final-snapshot',
   archive: 'holdfast.dev/archive',
+  claims: 'holdfast.dev/claims',
   objectStore: 'holdfast.dev/object-store',
 } as const;
 

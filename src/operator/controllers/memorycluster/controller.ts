@@ -4,7 +4,7 @@
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { jittered } from '#service/retry/backoff.ts';
-import type { KubeObject } from '#kube/object.ts';
+import { type KubeObject, keyOf } from '#kube/object.ts';
 import { Warnings } from '#kube/warnings.ts';
 import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
@@ -28,8 +28,9 @@ import { ApplyErrorTracker } from './status/apply-errors.ts';
 import { ClusterGauges } from './status/gauges.ts';
 import { PodFailureFinder } from './status/pod-failures.ts';
 import { Inventory } from './records/inventory.ts';
-import { refusedActions } from './safety/confirm.ts';
+import { refusedActions, currentClaims } from './safety/confirm.ts';
 import { withoutEventsOf } from './actions.ts';
+import { isRefusal } from '#kube/errors.ts';
 
 /** Maximum rounds in one reconcile. Each round advances a new cluster by one step without waiting for the caches. */
 const ROUNDS = 4;
@@ -106,6 +107,8 @@ export class MemoryClusterController {
         now,
       );
       this.#fleet.record(key, upgradeState);
+      // A finalizer must exist before the objects that it protects.
+      if (finalizers !== null && (await this.#setFinalizers(observed, finalizers))) return SOON_MS;
       const outcome =
         context === null ? null : await this.#act(key, context, observed, actions, release);
       for (const result of outcome?.commands ?? []) ran.set(result.name, runOf(result, now));
@@ -117,10 +120,6 @@ export class MemoryClusterController {
       for (const event of actionEvents) await this.#env.recorder.record(object, event);
       const mayRepeat = round < ROUNDS && performance.now() < untilMs;
       if (outcome?.progressed === true && outcome.failures.length === 0 && mayRepeat) continue;
-      if (finalizers !== null) {
-        await this.#env.finalizers.setFinalizers('MemoryCluster', object, finalizers);
-        return SOON_MS;
-      }
       const written = withCommands(status, ran.values());
       await this.#env.applier.patchStatus(object, written);
       const changes = events.filter(({ occasion }) => occasion === undefined);
@@ -130,6 +129,24 @@ export class MemoryClusterController {
       const [failure] = outcome?.failures ?? [];
       if (failure !== undefined) throw failure;
       return outcome?.progressed === true ? SOON_MS : jittered(requeueAfterMs);
+    }
+  }
+
+  /** Returns false if the write must wait. The reconcile then continues, because repairs do not depend on it. */
+  async #setFinalizers(observed: Observed, finalizers: readonly string[]): Promise<boolean> {
+    const env = this.#env;
+    // Without its finalizers, a deleted cluster takes the claims that it owns with it.
+    if ((await currentClaims({ env, inventory: this.#inventory }, observed)) === null) return false;
+    try {
+      await env.finalizers.setFinalizers('MemoryCluster', observed.object, finalizers);
+      return true;
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+      env.log.warn(
+        { cluster: keyOf(observed.object), error: error.message },
+        'API server rejected the finalizers',
+      );
+      return false;
     }
   }
 

@@ -3,7 +3,7 @@
  * the same gate on the caches, so a refusal here is rare, and a blocked step causes no requests.
  */
 import { LABELS, podName } from '#api/names.ts';
-import { keyOf, type KubeObject, stringAt } from '#kube/object.ts';
+import { keyOf, type KubeObject, stringAt, controllerOf } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import {
   observeEncryption,
@@ -42,26 +42,16 @@ export async function refusedActions(
 ): Promise<readonly Action[]> {
   const guarded = actions.filter((action) => stepsOf(action, observed) !== null);
   if (guarded.length === 0) return [];
-  const { client, log } = tools.env;
-  const { name, namespace = '' } = observed.object.metadata;
+  const { log } = tools.env;
+  const { namespace = '' } = observed.object.metadata;
   const cluster = keyOf(observed.object);
   const needsMembers = guarded.some((action) =>
     stepsOf(action, observed)?.some(({ step }) => step !== 'replace-ca'),
   );
   // A poll can take seconds, so the claims and the keys are read after it.
   const current = needsMembers ? await withCurrentMembers(tools, observed) : observed;
-  const claims = await readClaims(client, observed.object);
-  const object = await client.find('MemoryCluster', namespace, name);
-  const cached = byKey(allClaimsOf(observed).filter((claim) => isMemberClaim(claim, name)));
-  const isStale = (key: string): boolean =>
-    !written.has(key) && claimState(cached.get(key)) !== claimState(claims.get(key));
-  if (
-    intentOf(object) !== intentOf(observed.object) ||
-    [...cached.keys(), ...claims.keys()].some(isStale)
-  ) {
-    tools.inventory.forget(cluster);
-    return guarded;
-  }
+  const claims = await currentClaims(tools, observed, written);
+  if (claims === null) return guarded;
   const fresh = { ...current, live: new Map([...current.live, ...claims]) };
   const evidence = evidenceOf(fresh);
   const refused: Action[] = [];
@@ -72,6 +62,27 @@ export async function refusedActions(
     refused.push(action);
   }
   return refused;
+}
+
+/** Reads the claims. Returns null if they or the spec are not those that the plan has used. */
+export async function currentClaims(
+  { env, inventory }: Pick<Tools, 'env' | 'inventory'>,
+  observed: Observed,
+  written: ReadonlySet<string> = new Set(),
+): Promise<ReadonlyMap<string, KubeObject> | null> {
+  const { name, namespace = '' } = observed.object.metadata;
+  const claims = await readClaims(env.client, observed.object);
+  const object = await env.client.find('MemoryCluster', namespace, name);
+  const cached = byKey(allClaimsOf(observed).filter((claim) => isMemberClaim(claim, name)));
+  const isCurrent = (key: string): boolean =>
+    written.has(key) || claimState(cached.get(key)) === claimState(claims.get(key));
+  if (
+    intentOf(object) === intentOf(observed.object) &&
+    [...cached.keys(), ...claims.keys()].every(isCurrent)
+  )
+    return claims;
+  inventory.forget(keyOf(observed.object));
+  return null;
 }
 
 async function withCurrentMembers(
@@ -120,5 +131,5 @@ function intentOf(cluster: KubeObject | undefined): string {
 function claimState(claim: KubeObject | undefined): string {
   return claim === undefined
     ? ''
-    : [claim.metadata.uid, isRetired(claim), isTerminating(claim)].join();
+    : [claim.metadata.uid, controllerOf(claim)?.uid, isRetired(claim), isTerminating(claim)].join();
 }

@@ -2,19 +2,22 @@
  * Decides when the deletion of a cluster may complete. Three finalizers can keep the cluster running: one while
  * `deletionProtection` is set, one until its final Snapshot is complete, and one until its log is archived. The chart's
  * admission policy normally refuses the deletion of a protected cluster; the finalizer covers the cases that admission
- * does not see, such as the deletion of the CRD. Pure.
+ * does not see, such as the deletion of the CRD. A fourth exists while the cluster owns its claims, so that a late
+ * change to `reclaimPolicy: Retain` still keeps them. Pure.
  */
 import { hasLocation } from '#api/backups.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import { FINALIZERS } from '#api/names.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
-import { fieldAt, stringAt } from '#kube/object.ts';
+import { fieldAt, stringAt, type KubeObject } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import { deletionWait, isWaiting } from '#operator/controllers/memorycluster/archive/waits.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { snapshotOf } from '#operator/controllers/memorycluster/backups/snapshots.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { Observed, SnapshotSummary } from '#operator/controllers/memorycluster/observed.ts';
+import { allClaimsOf, clusterIdOf } from './claims.ts';
+import { ownedBy } from '#kube/apply.ts';
 
 type Intent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
 
@@ -46,14 +49,19 @@ export function planDeletion(
   now: string,
 ): DeletionPlan {
   const { object } = observed;
-  const { finalizers = [], deletionTimestamp } = object.metadata;
+  const { finalizers = [], deletionTimestamp, uid = '' } = object.metadata;
   // An invalid field elsewhere in the spec must not switch off either safeguard.
   const isProtected = fieldAt(object, 'spec', 'deletionProtection') === true;
   const canBackUp = view === null || hasLocation(view.context.spec.backups);
   // Without a backup location there is no final Snapshot, and status.inactiveFields reports that.
   const name = canBackUp ? stringAt(object, 'spec', 'finalSnapshotName') : '';
+  const isRetaining = stringAt(object, 'spec', 'storage', 'reclaimPolicy') !== 'Delete';
+  const owned = allClaimsOf(observed).filter(
+    (claim) => clusterIdOf(claim) !== '' && ownedBy(uid)(claim),
+  );
   if (deletionTimestamp === undefined) {
     const wanted = [
+      ...(isRetaining && owned.length === 0 ? [] : [FINALIZERS.claims]),
       ...(isProtected ? [FINALIZERS.deletionProtection] : []),
       ...(name === '' ? [] : [FINALIZERS.finalSnapshot]),
       ...(view === null || archiveSettings(view.context.spec) === null ? [] : [FINALIZERS.archive]),
@@ -70,7 +78,19 @@ export function planDeletion(
   const pending = isDue ? pendingSnapshot(view, name, deletionTimestamp) : null;
   if (pending !== null) return pending;
   if (view !== null && isWaiting(deletionWait(view, now))) return { ...NOTHING, heldBy: 'archive' };
+  if (isRetaining && owned.length > 0)
+    return { ...NOTHING, actions: owned.map((claim) => release(claim, uid)) };
   return { ...NOTHING, finalizers: withOurs(finalizers, []) };
+}
+
+function release(claim: KubeObject, ownerUid: string): Action {
+  const ownerReferences = (claim.metadata.ownerReferences ?? []).filter(
+    ({ uid }) => uid !== ownerUid,
+  );
+  return {
+    type: 'repair-metadata',
+    object: { ...claim, metadata: { ...claim.metadata, ownerReferences } },
+  };
 }
 
 /** Returns null if the cluster need not wait for its final Snapshot any longer. */
@@ -137,6 +157,7 @@ function withOurs(present: readonly string[], wanted: readonly string[]): readon
     FINALIZERS.deletionProtection,
     FINALIZERS.finalSnapshot,
     FINALIZERS.archive,
+    FINALIZERS.claims,
   ];
   const kept = present.filter((one) => !ours.includes(one) || wanted.includes(one));
   const added = wanted.filter((one) => !present.includes(one));
