@@ -96,6 +96,10 @@ const effective = object(
     numShards: integer('The number of shards.', { minimum: 0 }),
     numReplicasPerShard: integer('The number of replicas in each shard.', { minimum: 0 }),
     image: text('The image of the members.', { maxLength: 1024 }),
+    fallbackImage: text(
+      'The image that applies again if spec.image is removed before a member has started on it.',
+      { maxLength: 1024 },
+    ),
     maintenanceWindow: text('The weekly window (UTC) for deferred changes.', word),
     snapshotWindow: text('The daily window (UTC) for automatic snapshots, if one is set.', word),
     snapshotSchedule: text('The cron expression for automatic snapshots, if one is set.', {

@@ -44,6 +44,7 @@ import { adoptionProblem } from './storage/adoption.ts';
 import { evaluateTiering, imageRefusals, whyCapacityForbids } from './storage/tiering.ts';
 import { classOf, isReplaceable, largestSize, mayHoldData } from './storage/unbound-claims.ts';
 import { claimsOf, clusterIdOf } from './storage/claims.ts';
+import { decideImage, type ImageDecision } from './rollout/image.ts';
 
 export type AcceptedReason = ReasonOf<typeof CLUSTER_CONDITIONS, 'Accepted'>;
 
@@ -53,11 +54,10 @@ export interface Refusal {
 }
 
 /** The desired state of the cluster. */
-export interface DesiredState {
+export interface DesiredState extends ImageDecision {
   /** The spec, with its groups resolved and each rejected field reset to its previous value. */
   readonly spec: MemoryClusterSpec;
   readonly groupValues: GroupValues;
-  readonly image: string;
   /** A weekly window. */
   readonly maintenanceWindow: string;
   readonly zoneSpread: ZoneSpread;
@@ -100,7 +100,7 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
   const decision = decideShards(observed, spec, sets);
   // A new cluster keeps adopted volumes as they are, so a storage rejection does not make it wait.
   const ofVolumes = evaluateStorage(observed, spec, tiering.isSizeAutomatic, patch);
-  const image = spec.image || effective?.image || liveImage(sets) || observed.operator.image;
+  const { image, fallbackImage } = decideImage(observed, sets, effective, spec.image);
   const kept = isNew ? null : keptEngineVersion(observed, sets, image, spec.engineVersion);
   if (kept !== null) patch.engineVersion = kept.version;
   const refusals = [
@@ -132,6 +132,7 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
     spec: { ...spec, ...patch },
     groupValues: groups.values,
     image,
+    fallbackImage,
     maintenanceWindow: decideWindow(observed, built, spec),
     zoneSpread: decideZoneSpread(observed, built, spec),
     resources,
@@ -423,11 +424,6 @@ function decideZoneSpread(
   // A member that was moved requires its zone even if the cluster's policy is Preferred.
   const live = new Set(sets.map(zoneSpreadOf));
   return (['Preferred', 'Required'] as const).find((one) => live.has(one)) ?? 'Disabled';
-}
-
-/** Returns the image that the members run. Used if the status that pinned the image was lost. */
-function liveImage(sets: readonly KubeObject[]): string {
-  return sets.map((set) => stringAt(containerOf(set), 'image')).find((image) => image !== '') ?? '';
 }
 
 /** Returns the resources of the first member of a kind. */

@@ -147,6 +147,7 @@ function effective({
     numShards: spec.numShards,
     numReplicasPerShard: spec.numReplicasPerShard,
     image: upgrade.image,
+    ...withoutEmpty({ fallbackImage: intent.fallbackImage }),
     maintenanceWindow: intent.maintenanceWindow,
     ...withoutEmpty({ snapshotWindow, snapshotSchedule, snapshotTimeZone }),
     engineVersion: spec.engineVersion,

@@ -1,0 +1,45 @@
+/**
+ * Chooses the image of the members. Removing `spec.image` keeps the image that the members run, because an older one
+ * may be unable to read their data. An image on which no member has started is not kept. Pure.
+ */
+import { type KubeObject, stringAt } from '#kube/object.ts';
+import { ANNOTATIONS } from '#api/names.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { containerOf } from './engine-version.ts';
+
+export interface ImageDecision {
+  readonly image: string;
+  /** The image that applies if `spec.image` is removed; '' if that is `image`. */
+  readonly fallbackImage: string;
+}
+
+/** @param effective undefined if the status was lost, in which case the StatefulSets `sets` decide */
+export function decideImage(
+  { members, operator }: Observed,
+  sets: readonly KubeObject[],
+  effective: MemoryClusterStatus['effective'],
+  asked: string,
+): ImageDecision {
+  const imageOf = (set: KubeObject): string => stringAt(containerOf(set), 'image');
+  const running = sets
+    .filter((set) => {
+      const { pod = null, status = null } = members.get(set.metadata.name) ?? {};
+      return (
+        status !== null &&
+        pod?.specHash ===
+          stringAt(set, 'spec', 'template', 'metadata', 'annotations', ANNOTATIONS.specHash)
+      );
+    })
+    .map(imageOf);
+  const { image = '', fallbackImage = '' } = effective ?? {};
+  const candidates = [
+    running.includes(image) ? '' : fallbackImage,
+    image,
+    ...running,
+    ...sets.map(imageOf).filter((one) => one !== asked),
+  ];
+  const kept = candidates.find((one) => one !== '') ?? operator.image;
+  const isUntried = ![kept, '', ...running].includes(asked);
+  return { image: asked || kept, fallbackImage: isUntried ? kept : '' };
+}
