@@ -10,6 +10,7 @@ import { type PlannedShard, planShards, type ShardRecords } from './shards.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import { countSlots } from './balance.ts';
 import { parseSlotRange } from '#base/slot.ts';
+import { FOLLOWING_PAUSE } from './following/inputs.ts';
 
 export interface ShardsDecision {
   readonly shards: readonly PlannedShard[];
@@ -106,6 +107,9 @@ function evaluate(
   const silent = shards.find(({ primary }) => primary === undefined);
   if (silent !== undefined) return waits(`shard ${silent.name} has no primary now`);
   const primaries = shards.flatMap(({ primary }) => primary?.status ?? []);
+  // The status that `blocker` comes from may be lost.
+  if (primaries.some(({ following }) => following?.isFollowing === true))
+    return waits(FOLLOWING_PAUSE);
   if (numShards >= shards.length) return null;
   const message = whyTooFew(primaries, numShards);
   if (message === '' && primaries.some(({ isBuildingIndexes }) => isBuildingIndexes === true))

@@ -55,8 +55,10 @@ export function isUnpromoted(status: FollowStatus | undefined): boolean {
 
 /** Returns why the shards and slots of the cluster must not change; '' if they may. */
 export function followingPause(status: FollowStatus | undefined): string {
-  return isUnpromoted(status) ? 'the cluster follows another database; promote it first' : '';
+  return isUnpromoted(status) ? FOLLOWING_PAUSE : '';
 }
+
+export const FOLLOWING_PAUSE = 'the cluster follows another database; promote it first';
 
 /** Returns null for a replicator that still has the configuration of another epoch. */
 export function replicatorOf(
