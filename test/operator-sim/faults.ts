@@ -12,7 +12,7 @@ import { conditionOf } from './kubernetes/pods.ts';
 import { CLAIM, isDeleted, merged, timestamp } from './kubernetes/store.ts';
 import { chance, pick, platform, randomHex } from './platform/platform.ts';
 import { RETIRED, type Rules } from './rules.ts';
-import { specChange } from './spec-changes.ts';
+import { specChange, chooseField } from './spec-changes.ts';
 import { claimOf, copiesOf, diskOf, KEY_SECRET, keepsRunning } from './truth.ts';
 import { CLUSTER, type World } from './world.ts';
 
@@ -28,6 +28,9 @@ export class Faults {
   /** Earlier states of the namespace. */
   readonly #copies: KubeObject[][] = [];
   readonly #enabled: readonly Fault[];
+  /** Each run returns to one field and one kind, so that their faults follow each other. */
+  readonly #field = chooseField();
+  #kind = '';
 
   constructor(world: World, administrator: Administrator, rules: Rules) {
     this.#world = world;
@@ -58,7 +61,7 @@ export class Faults {
     ];
     // Each run omits some kinds of faults, so that the others combine more often.
     this.#enabled = weighted
-      .filter((_, at) => at === 0 || chance(0.65))
+      .filter((_, at) => at === 0 || chance(0.55))
       .flatMap(([weight, fault]) => Array.from({ length: weight }, () => fault));
   }
 
@@ -114,10 +117,20 @@ export class Faults {
     ])();
   }
 
-  /** Returns one object, or all objects of a kind. Half of the choices are by kind, which favors rare kinds. */
+  /** Returns one object, or all objects of a kind. Kinds that hold state are chosen more often. */
   #victims(objects = this.#world.store.all()): KubeObject[] {
     const kinds = objects.map(({ kind }) => kind);
-    const kind = pick(chance(0.5) ? kinds : [...new Set(kinds)]);
+    const durable = kinds.filter((kind) =>
+      [CLAIM, 'ConfigMap', 'Snapshot', 'MemoryCluster'].includes(kind),
+    );
+    const choices = [
+      kinds,
+      [...new Set(kinds)],
+      [...new Set(durable)],
+      kinds.filter((kind) => kind === this.#kind),
+    ];
+    const kind = pick(pick(choices)) ?? pick(kinds);
+    this.#kind ||= kind;
     const all = objects.filter((object) => object.kind === kind && !isDeleted(object));
     return all.length === 0 || chance(0.6) ? all : [pick(all)];
   }
@@ -247,7 +260,7 @@ export class Faults {
   #changeSpec(): string {
     const administrator = this.#administrator;
     const { cluster } = this.#world;
-    const patch = specChange();
+    const patch = specChange(chance(0.5) ? this.#field : chooseField());
     const spec = merged(administrator.applied, patch);
     // The source of a cluster's data is no longer a mistake once the cluster is created from it.
     if (

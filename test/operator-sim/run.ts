@@ -26,9 +26,9 @@ export async function runSeed(seed: number): Promise<World> {
   };
   if (chance(0.15)) await wait(8);
   else await world.settle(IDLE_MS, () => conditionOf(world.cluster, 'Ready')?.status === 'True');
-  for (let left = 2 + platform.random.below(6); left > 0 && world.violations.size === 0; left--) {
+  for (let left = 3 + platform.random.below(7); left > 0 && world.violations.size === 0; left--) {
     faults.inject();
-    if (chance(0.7)) await wait(chance(0.5) ? 1 : 6);
+    if (chance(0.8)) await wait(chance(0.5) ? 1 : 8);
     else if ((await world.settle(IDLE_MS)) && world.violations.size === 0) rules.checkIdle();
   }
   if (world.violations.size === 0) await converge(world, administrator);

@@ -46,7 +46,7 @@ const KNOWN: Readonly<Partial<Record<string, readonly unknown[]>>> = {
   'storage.encryption.secretName': [KEY_SECRET],
 };
 
-/** The fields that add, remove or stop members get half of all changes. */
+/** The fields that add, remove or stop members get most of the changes. */
 const FREQUENT = [
   'numShards',
   'numShards',
@@ -61,11 +61,15 @@ const FREQUENT = [
   'parameters',
 ];
 
+const { properties: FIELDS = {} } = SPEC;
+
+export function chooseField(): string {
+  return pick(chance(0.65) ? FREQUENT : Object.keys(FIELDS));
+}
+
 /** Returns a merge patch for one field of the spec. */
-export function specChange(): Record<string, unknown> {
-  const { properties = {} } = SPEC;
-  const name = pick(chance(0.5) ? FREQUENT : Object.keys(properties));
-  return { [name]: valueOf(properties[name], name) };
+export function specChange(name: string): Record<string, unknown> {
+  return { [name]: valueOf(FIELDS[name], name) };
 }
 
 function valueOf(schema: Schema, path: string): unknown {

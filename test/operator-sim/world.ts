@@ -11,11 +11,28 @@ import { runControllers } from './kubernetes/controllers.ts';
 import { addNodes } from './kubernetes/pods.ts';
 import { Store } from './kubernetes/store.ts';
 import { chance, platform, runTimers } from './platform/platform.ts';
+import { WorkQueue } from '#operator/runtime/workqueue.ts';
 
 export const CLUSTER = 'shop';
 export const IMAGE = 'holdfast:1';
 /** More requests than this without any delay are an endless loop. */
 const MAX_REQUESTS_PER_TICK = 5000;
+
+/** Queues each key once after all events have arrived, as if the workers were busy. This halves the reconciles. */
+function asOneBatch(run: () => void): void {
+  const batch = new Map<WorkQueue, Set<string>>();
+  held = batch;
+  run();
+  held = null;
+  for (const [queue, keys] of batch) for (const key of keys) queue.add(key);
+}
+
+let held: Map<WorkQueue, Set<string>> | null = null;
+const add = Reflect.get(WorkQueue.prototype, 'add');
+WorkQueue.prototype.add = function (this: WorkQueue, key) {
+  if (held === null) add.call(this, key);
+  else held.set(this, (held.get(this) ?? new Set<string>()).add(key));
+};
 
 export class World {
   readonly store = new Store();
@@ -42,7 +59,7 @@ export class World {
   #requests = 0;
   #controlledVersion = 0;
   /** If false, the operator's caches show its writes only in the next tick. */
-  readonly #hasFastWatches = chance(0.3);
+  readonly #hasFastWatches = chance(0.2);
 
   constructor() {
     addNodes(this.store);
@@ -98,8 +115,10 @@ export class World {
       platform.timers.clear();
       if (outages.down === 0) await this.#startOperator();
     }
-    api.deliver();
-    runTimers();
+    asOneBatch(() => {
+      api.deliver();
+      runTimers();
+    });
     await drain();
     this.mayLoseEvents ||= outages.down + outages.lossy + api.refusals.size > 0;
     const isFaulty = api.lags.size > 0 || Object.values(outages).some((ticks) => ticks > 0);
