@@ -1837,7 +1837,7 @@ spec:
                         - Cluster
                         - Local
                 paused:
-                  description: If true, the operator updates the status but makes no changes.
+                  description: If true, the operator only updates the status and keeps the primary Service current.
                   type: boolean
                   default: false
                 suspend:
@@ -2053,6 +2053,10 @@ spec:
                       minimum: 0
                     image:
                       description: The image of the members.
+                      type: string
+                      maxLength: 1024
+                    fallbackImage:
+                      description: The image that applies again if spec.image is removed before a member has started on it.
                       type: string
                       maxLength: 1024
                     maintenanceWindow:

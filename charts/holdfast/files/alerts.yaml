@@ -211,6 +211,15 @@ groups:
           summary: The replicator of {{ $labels.namespace }}/{{ $labels.memorycluster }} is down
           description: "The cluster receives no writes from its source. Check the Following condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
           runbook: docs/ALERTS.md#holdfastreplicatordown
+      - alert: HoldfastNotRestartable
+        expr: max by (cluster, namespace, memorycluster) (holdfast_operator_memorycluster_restartable) == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Members of {{ $labels.namespace }}/{{ $labels.memorycluster }} would not survive a restart
+          description: "A claim is being deleted, or an encryption key is missing. Delete no pod and drain no node. Check the Restartable condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
+          runbook: docs/ALERTS.md#holdfastnotrestartable
       - alert: HoldfastBackupsFail
         expr: max by (cluster, namespace, memorycluster) (holdfast_operator_memorycluster_backup_healthy) == 0
         for: 1h
