@@ -14,8 +14,11 @@ import type { BootstrapRecord, MemberStatus } from '#protocol/admin/wire.ts';
 export interface MemberEvidence extends Member {
   /** Null if the member does not respond. */
   readonly status: MemberStatus | null;
-  /** `none`: it never had a volume. `deleting`: the volume is destroyed when the member stops. */
-  readonly volume: 'none' | 'present' | 'deleting';
+  /**
+   * `none`: it never had a volume. `retired`: it will leave its volume. `deleting`: the volume is destroyed when the
+   * member stops.
+   */
+  readonly volume: 'none' | 'present' | 'retired' | 'deleting';
   /** As the platform reports it. `stopped` includes a process that is being stopped. */
   readonly process: 'stopped' | 'running' | 'ready';
   /** The IDs of the keys that its files need and that its key file lacks. */
@@ -80,7 +83,7 @@ function whyUnsafeForMember(
     case 'remove-member':
       return whyMemberIsNeeded(member, evidence);
     case 'replace-volume':
-      return whyMajorityNeeds(member, members);
+      return isUnused(member, evidence) ? '' : whyMajorityNeeds(member, members);
     case 'restart':
       return (
         whyCannotStartAgain(member) || (mayVote(member) ? whyMajorityNeeds(member, members) : '')
@@ -122,14 +125,22 @@ function whyMemberIsNeeded(member: MemberEvidence, evidence: Evidence): string {
   const { name, shard } = member;
   const members = evidence.shards.get(shard) ?? [];
   const record = evidence.records.get(shard);
-  if (record === undefined) {
-    const isUnused = isEmpty(member) && !members.some(({ status }) => status?.formed === true);
-    return isUnused ? '' : whyShardIsNeeded(shard, evidence);
-  }
+  if (record === undefined)
+    return isUnused(member, evidence) ? '' : whyShardIsNeeded(shard, evidence);
   const seats = members.map((one) => ({ ...one, leaving: one === member }));
   return memberTransitions(record, seats).departed.includes(name)
     ? ''
     : `${name} may still be a member of shard ${shard}`;
+}
+
+/** An empty volume is needed if a record names its member as a first voter. That record may be lost. */
+function isUnused(member: MemberEvidence, { shards, records }: Evidence): boolean {
+  const members = shards.get(member.shard) ?? [];
+  return (
+    isEmpty(member) &&
+    !records.has(member.shard) &&
+    !members.some(({ status }) => status?.formed === true)
+  );
 }
 
 function isEmpty({ status, volume }: MemberEvidence): boolean {
@@ -151,7 +162,8 @@ function whyShardIsNeeded(shard: string, { shards }: Evidence): string {
 }
 
 function whyNotFormed(record: BootstrapRecord, { shards, records, retired }: Evidence): string {
-  const reported = (shards.get(record.shard) ?? []).map(({ status }) => status?.record);
+  const own = shards.get(record.shard) ?? [];
+  const reported = own.map(({ status }) => status?.record);
   if (
     reported.some(
       (one) => one?.clusterId === record.clusterId && one.createdAt === record.createdAt,
@@ -159,6 +171,11 @@ function whyNotFormed(record: BootstrapRecord, { shards, records, retired }: Evi
   )
     return '';
   const until = `shard ${record.shard} is not formed until`;
+  const moving = own.find(
+    ({ name, volume }) =>
+      ['retired', 'deleting'].includes(volume) && record.voters.some((one) => one.name === name),
+  );
+  if (moving !== undefined) return `${until} ${moving.name} has its new volume`;
   for (const [shard, members] of shards) {
     if (shard !== record.shard && record.slots.length === 0) continue;
     const isUnstarted = members.every(({ status }) => reportsEmptyVolume(status));

@@ -61,7 +61,8 @@ export function planRollout(
   const mayGo = (member: Member): boolean => {
     const step = restartStep(view.observed, member.name, wantedClaim(view, member));
     if (whyUnsafe({ step, member }, view.evidence) !== '') return false;
-    return (due.has(member) && step === 'restart') || canSpare(view, member);
+    const risksData = step !== 'restart' && view.observed.records.has(member.shard);
+    return (due.has(member) && !risksData) || canSpare(view, member);
   };
   const scheduling = planScheduling(view, changing, outdated, now);
   const fitting = [...outdated].filter((member) => !waitsForCapacity(view, scheduling, member));

@@ -44,16 +44,24 @@ function memberEvidence(
     status?.neededKeys ??
     listedIn(mounted ?? claims.find((one) => !isRetired(one)), ANNOTATIONS.keys);
   const isStopped = pod === null || pod.deleting || (status === null && pod.isRunning !== true);
-  const isDoomed = mounted !== undefined && isTerminating(mounted);
   return [
     {
       ...member,
       status,
-      volume: isDoomed ? 'deleting' : claims.some(mayHoldData) ? 'present' : 'none',
+      volume: volumeOf(mounted, claims),
       process: isStopped ? 'stopped' : pod.ready ? 'ready' : 'running',
       missingKeys: needed
         .filter((key) => encryption?.keys?.includes(key) !== true)
         .map((key) => key.split(':')[0]),
     },
   ];
+}
+
+function volumeOf(
+  mounted: KubeObject | undefined,
+  claims: readonly KubeObject[],
+): MemberEvidence['volume'] {
+  if (!claims.some(mayHoldData)) return 'none';
+  if (mounted === undefined) return 'present';
+  return isTerminating(mounted) ? 'deleting' : isRetired(mounted) ? 'retired' : 'present';
 }
