@@ -27,6 +27,12 @@ beforeEach(async () => {
   jobs = new BackupJobs(env, () => Date.parse(START) + elapsedMs);
   const metadata = { name: 'job', namespace: 'app', uid: 'job-uid', creationTimestamp: START };
   server.put(pathOf('Job', 'app'), { apiVersion: 'batch/v1', kind: 'Job', metadata });
+  server.put(pathOf('Secret', 'app'), { apiVersion: 'v1', kind: 'Secret', metadata });
+  env.caches.NetworkPolicy.set({
+    apiVersion: 'networking.k8s.io/v1',
+    kind: 'NetworkPolicy',
+    metadata,
+  });
   putNode('True');
 });
 
@@ -206,3 +212,16 @@ test('a Job or pod that does not start for no known reason has made no progress'
   putPod('Pending', { waiting: { reason: 'ContainerCreating' } });
   expect((await observeAt(NO_PROGRESS_MS)).job).toMatchObject(of('Pod pod'));
 });
+
+test.each(['Secret', 'NetworkPolicy'])(
+  'a pending Job whose %s was deleted is replaced',
+  async (kind) => {
+    putPod('Pending', { waiting: { reason: 'ContainerCreating' } });
+    if (kind === 'Secret') server.remove(pathOf(kind, 'app'), 'job');
+    else env.caches.NetworkPolicy.remove('app/job');
+    expect(await observeAt(30_000)).toMatchObject({
+      repair: REPLACE,
+      job: { problem: `${kind} job was deleted` },
+    });
+  },
+);

@@ -7,7 +7,7 @@ import { ownedBy } from '#kube/apply.ts';
 import { PATCH } from '#kube/client.ts';
 import { isConflict, isNotFound, isRefusal } from '#kube/errors.ts';
 import { pathOf } from '#kube/kinds.ts';
-import type { KubeObject } from '#kube/object.ts';
+import { type KubeObject, stringAt } from '#kube/object.ts';
 import { Warnings } from '#kube/warnings.ts';
 import { INDEX } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
@@ -38,6 +38,7 @@ import type { ObservedBackupJob, Repair, StopPod } from './job-state.ts';
 import type { Result } from '#control/snapshot/job-state.ts';
 import { whyLost } from './lost-pod.ts';
 import { NO_PROGRESS_MS, ProgressTracker, STOP_AFTER_MS } from './progress-tracker.ts';
+import { REFERENCED_SECRET_MS } from '#operator/controllers/secrets.ts';
 
 /** Longer than the Job waits between two attempts. */
 const BACKOFF_MS = 120_000;
@@ -62,8 +63,8 @@ export class BackupJobs {
   }
 
   async observe(namespace: string, name: string): Promise<ObservedBackupJob> {
-    const job = await this.#find(namespace, name);
-    if (job === null || job.metadata.deletionTimestamp !== undefined) return NO_BACKUP_JOB;
+    const job = await this.#env.client.find('Job', namespace, name);
+    if (job === undefined || job.metadata.deletionTimestamp !== undefined) return NO_BACKUP_JOB;
     const { [ANNOTATIONS.specHash]: taskHash = '', [ANNOTATIONS.podHash]: podHash } =
       job.metadata.annotations ?? {};
     return { ...(await this.#stateOf(job, namespace, name)), taskHash, podHash };
@@ -149,8 +150,9 @@ export class BackupJobs {
     const { client, secrets } = this.#env;
     for (const kind of ['Job', 'Secret', 'NetworkPolicy'] as const) {
       try {
-        const { labels, uid } = (await client.get(kind, namespace, name)).metadata;
-        if (labels?.[LABELS.backupJob] !== name) continue;
+        const { labels, annotations, uid } = (await client.get(kind, namespace, name)).metadata;
+        if (labels?.[LABELS.backupJob] !== name && annotations?.[ANNOTATIONS.sentBy] === undefined)
+          continue;
         await client.delete(kind, namespace, name, uid);
       } catch (error) {
         if (!isNotFound(error)) throw error;
@@ -159,19 +161,12 @@ export class BackupJobs {
     secrets.forget(namespace, name);
   }
 
-  async #find(namespace: string, name: string): Promise<KubeObject | null> {
-    try {
-      return await this.#env.client.get('Job', namespace, name);
-    } catch (error) {
-      if (isNotFound(error)) return null;
-      throw error;
-    }
-  }
-
   async #runningState(job: KubeObject, pods: readonly KubeObject[]): Promise<Finding> {
     const [pod, before] = pods;
     if (pod === undefined || hasEnded(pod)) return this.#withoutPod(job, pod);
-    const lost = await whyLost(this.#env.client, pod, this.#nowMs());
+    const lost =
+      (await whyLost(this.#env.client, pod, this.#nowMs())) ||
+      (await this.#whyIncomplete(job, pod));
     if (lost !== '') {
       const { name, uid = '' } = job.metadata;
       return { ...waiting(lost), repair: { type: 'replace-job', job: name, uid } };
@@ -182,6 +177,19 @@ export class BackupJobs {
     const problem =
       (await this.#pendingReason(pod)) || (before === undefined ? '' : failureOf(before));
     return problem === '' ? this.#starting(pod) : waiting(problem);
+  }
+
+  /** A pod cannot start without its Secret, and a job without its NetworkPolicy would never be replaced or deleted. */
+  async #whyIncomplete({ metadata }: KubeObject, pod: KubeObject): Promise<string> {
+    const { namespace = '', name, creationTimestamp } = metadata;
+    if (
+      stringAt(pod, 'status', 'phase') !== 'Pending' ||
+      this.#ageMs(creationTimestamp) < MOUNTED_MS
+    )
+      return '';
+    if (!this.exists(namespace, name)) return `NetworkPolicy ${name} was deleted`;
+    const secret = await this.#env.secrets.read(namespace, name, REFERENCED_SECRET_MS);
+    return secret === null ? `Secret ${name} was deleted` : '';
   }
 
   /**
