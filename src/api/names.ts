@@ -87,6 +87,8 @@ export const ANNOTATIONS = {
   removedShards: 'holdfast.dev/removed-shards',
   /** On Snapshots that the operator creates: the UID of their MemoryCluster. */
   clusterUid: 'holdfast.dev/cluster-uid',
+  /** On complete Snapshots: the part of the status that identifies the backup, as JSON. */
+  backup: 'holdfast.dev/backup',
   /** On backup jobs: the object that the job runs for, as `Kind/name`. */
   sentBy: 'holdfast.dev/sent-by',
   /** On a backup job's pod that the operator stopped: the error of that attempt. */

@@ -154,8 +154,8 @@ export class Applier {
     namespace: string,
     { name, uid }: { readonly name: string; readonly uid: string },
     spec: Readonly<Record<string, unknown>>,
-  ): Promise<void> {
-    await this.#client.request({
+  ): Promise<KubeObject> {
+    const object = await this.#client.request<KubeObject>({
       method: 'PATCH',
       path: pathOf(kind, namespace, name),
       query: { fieldManager: FIELD_MANAGER },
@@ -163,6 +163,7 @@ export class Applier {
       body: { metadata: { uid }, spec },
     });
     this.#observer.applied(kind, 'changed');
+    return object;
   }
 
   /** Requests the pod's eviction. Returns false if a disruption budget currently forbids it. */

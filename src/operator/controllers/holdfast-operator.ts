@@ -228,6 +228,8 @@ function enqueueChanged(
 }
 
 function sameIntent(object: KubeObject, before: KubeObject): boolean {
+  // Only another writer removes conditions altogether, as when the status is lost.
+  if (listAt(object, 'status', 'conditions').length === 0) return false;
   const of = ({ metadata }: KubeObject): string =>
     JSON.stringify([
       metadata.uid,

@@ -20,8 +20,9 @@ import {
 } from '#control/snapshot/controller.ts';
 import type { BackupJobState } from '#control/snapshot/job-state.ts';
 import type { SnapshotPlan } from '#control/snapshot/plan.ts';
-import type { JobInput, ObservedSnapshot } from '#control/snapshot/step.ts';
+import { type JobInput, type ObservedSnapshot, SOON_MS } from '#control/snapshot/step.ts';
 import { podSettingsOf, type SnapshotTask } from '#control/snapshot/task.ts';
+import { noteBackup, restoreStatus } from './backup-note.ts';
 
 const TASKS: readonly SnapshotTask[] = [
   'backup',
@@ -52,7 +53,10 @@ export class SnapshotController implements SnapshotPlatform {
 
   async reconcile(key: string): Promise<number | null> {
     const object = this.#env.caches.Snapshot.get(key);
-    return object === undefined ? null : await reconcileSnapshot(this, object);
+    if (object === undefined) return null;
+    return (await restoreStatus(this.#env.applier, object))
+      ? SOON_MS
+      : await reconcileSnapshot(this, object);
   }
 
   find(
@@ -111,7 +115,8 @@ export class SnapshotController implements SnapshotPlatform {
   }
 
   async report(object: KubeObject, { status, events }: SnapshotPlan): Promise<void> {
-    await this.#env.applier.patchStatus(object, status);
+    const { applier } = this.#env;
+    await applier.patchStatus(await noteBackup(applier, object, status), status);
     for (const event of events) await this.#env.recorder.record(object, event);
   }
 
