@@ -11,6 +11,7 @@ import {
   keepsRunning,
   shardsWithData,
   whyDoomed,
+  claimOf,
 } from './truth.ts';
 import { CLUSTER, type World } from './world.ts';
 
@@ -158,6 +159,16 @@ export class Rules {
       (disk) => keepsRunning(world, disk) && whyDoomed(world, disk) !== '',
     );
     if (doomed !== undefined) {
+      const isWhole = allCopies(world).every(
+        ({ shard }) => shard?.open().length === shard?.log.voters.length,
+      );
+      if (
+        isWhole &&
+        !isPaused &&
+        isDeleted(claimOf(world, doomed)) &&
+        !/Secret/.test(`${reason} ${conditionOf(cluster, 'TLSReady')?.reason}`)
+      )
+        world.violate('O6', `the deleted claim of ${doomed.member} is not replaced`);
       const hasEvent = store
         .list('Event')
         .some(

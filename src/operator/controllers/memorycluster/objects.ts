@@ -7,7 +7,7 @@
 import { ANNOTATIONS, claimName, LABELS, memberServiceName } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { ownedBy } from '#kube/apply.ts';
-import { numberAt, stringAt } from '#kube/object.ts';
+import { numberAt, stringAt, fieldAt, listAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Manifest } from '#control/resources/manifest.ts';
 import {
@@ -195,8 +195,24 @@ export function wantedClaim({ claimGenerations }: ClusterView, { name }: Member)
   return claimName(name, claimGenerations.get(name) ?? 1);
 }
 
-export function wantedHash(view: ClusterView, member: Member): string {
-  return inputsHash(inputsOf(view, member));
+/** Returns the member's StatefulSet with its present template, but with its newest claim. It stays outdated. */
+export function withOnlyNewClaim(view: ClusterView, member: Member): Manifest {
+  const desired = desiredSet(view, member);
+  const claim = wantedClaim(view, member);
+  const { metadata, spec } = fieldAt(liveSet(view, member), 'spec', 'template') as KubeObject;
+  const volumes = listAt(spec, 'volumes').map((volume) =>
+    stringAt(volume, 'name') === 'data'
+      ? { name: 'data', persistentVolumeClaim: { claimName: claim } }
+      : volume,
+  );
+  const template = {
+    metadata: {
+      labels: metadata.labels,
+      annotations: { ...metadata.annotations, [ANNOTATIONS.specHash]: claim },
+    },
+    spec: { ...(spec as object), volumes },
+  };
+  return { ...desired, spec: { ...(desired['spec'] as object), template } };
 }
 
 export function templateHash(set: KubeObject): string {

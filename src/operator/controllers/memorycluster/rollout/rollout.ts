@@ -13,7 +13,7 @@ import {
   liveSet,
   templateHash,
   wantedClaim,
-  wantedHash,
+  withOnlyNewClaim,
 } from '#operator/controllers/memorycluster/objects.ts';
 import { planScheduling } from '#operator/controllers/memorycluster/scheduling/placeholder-plan.ts';
 import type { EventInput } from '#control/status/event.ts';
@@ -27,6 +27,7 @@ import { cannotWait, holdsChangesBack } from './maintenance.ts';
 import type { RolloutPlan, SchedulingPlan } from './rollout-plan.ts';
 import { whyUnsafe } from '#control/safety/gate.ts';
 import { restartStep } from '#operator/controllers/memorycluster/safety/steps.ts';
+import type { Manifest } from '#control/resources/manifest.ts';
 
 type Turn = Pick<RolloutPlan, 'actions' | 'events' | 'waitingFor'>;
 
@@ -76,9 +77,15 @@ export function planRollout(
   );
   const isBlocked = outdated.size > 0 && going.size === 0;
   const blocked = fitting.length < outdated.size ? UNTIL_CAPACITY : UNTIL_HEALTHY;
+  const inputs = { requested, unfit: scheduling.waiting };
+  const turn = isBlocked ? blocked : nextTurn(view, { ...inputs, existing: queue, going }, now);
+  const doomed = [...outdated].filter(
+    (member) => hasTerminatingClaim(view, member) && mayGo(member),
+  );
+  const rescue = turn.actions.length > 0 ? undefined : rescueTurn(view, doomed, inputs, now);
   return {
     scheduling,
-    ...(isBlocked ? blocked : nextTurn(view, { existing: queue, going, requested }, now)),
+    ...(rescue ?? turn),
     outdated: [...outdated].map(({ name }) => name),
     returning: away,
     holdsSlots:
@@ -102,6 +109,26 @@ function waitsForCapacity(
   return waiting.has(name) || (isPrimary && members.some((other) => waiting.has(other.name)));
 }
 
+function hasTerminatingClaim({ evidence }: ClusterView, { name, shard }: Member): boolean {
+  return findNamed(evidence.shards.get(shard), name)?.volume === 'deleting';
+}
+
+/** A claim that is being deleted waits only for the voters of its shard, and not for a change that is blocked. */
+function rescueTurn(
+  view: ClusterView,
+  doomed: readonly Member[],
+  inputs: Pick<Queue, 'requested' | 'unfit'>,
+  now: string,
+): Turn | undefined {
+  for (const [shard, members] of Map.groupBy(doomed, (member) => member.shard)) {
+    const existing = findNamed(view.shards, shard)?.present ?? [];
+    const going = new Set(existing.filter(({ name }) => members.some((one) => one.name === name)));
+    const turn = nextTurn(view, { ...inputs, existing, going }, now);
+    if (turn.actions.length > 0) return turn;
+  }
+  return undefined;
+}
+
 function needsRepair(view: ClusterView, member: Member): boolean {
   return view.observed.members.get(member.name)?.status === null && !isCurrent(view, member);
 }
@@ -123,9 +150,15 @@ interface Queue {
   readonly existing: readonly Member[];
   readonly going: ReadonlySet<Member>;
   readonly requested: ReadonlySet<string>;
+  /** Members whose desired pod is not known to fit. They get only their new claim. */
+  readonly unfit: ReadonlySet<string>;
 }
 
-function nextTurn(view: ClusterView, { existing, going, requested }: Queue, now: string): Turn {
+function nextTurn(
+  view: ClusterView,
+  { existing, going, requested, unfit }: Queue,
+  now: string,
+): Turn {
   const { observed, shards } = view;
   const rollout = existing.map((member): RolloutMember => {
     const observedMember = observed.members.get(member.name);
@@ -150,7 +183,10 @@ function nextTurn(view: ClusterView, { existing, going, requested }: Queue, now:
     if (shards.some(({ membership }) => membership?.step === 'change')) return UNTIL_HEALTHY;
     if (areSlotsMigrating(view)) return { ...NOTHING, waitingFor: 'MovingSlots' };
   }
-  if (!next.switchover) return restart(view, member, requested.has(member.name));
+  if (!next.switchover) {
+    const set = unfit.has(member.name) ? withOnlyNewClaim(view, member) : desiredSet(view, member);
+    return restart(view, member, set, requested.has(member.name));
+  }
   return replicasOf(member, existing).some(({ name }) => isAddressPropagating(view, name, now))
     ? { ...NOTHING, waitingFor: 'NamesKnown' }
     : { ...NOTHING, actions: switchover(view, member) };
@@ -163,13 +199,13 @@ function replicasOf(primary: Member, members: readonly Member[]): readonly Membe
 }
 
 /** Writes the template, then evicts or deletes the pod so that it is recreated from that template. */
-function restart(view: ClusterView, member: Member, isRequested: boolean): Turn {
+function restart(view: ClusterView, member: Member, set: Manifest, isRequested: boolean): Turn {
   const observedMember = view.observed.members.get(member.name);
-  const wanted = wantedHash(view, member);
+  const wanted = templateHash(set);
   const live = liveSet(view, member);
   const actions: Action[] = [];
   if (live !== undefined && templateHash(live) !== wanted) {
-    actions.push({ type: 'apply', manifest: desiredSet(view, member) });
+    actions.push({ type: 'apply', manifest: set });
   }
   const pod = observedMember?.pod ?? null;
   if (pod === null || pod.deleting || (pod.specHash === wanted && !isRequested)) {
