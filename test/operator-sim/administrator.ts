@@ -7,7 +7,7 @@ import { CLASSES, conditionOf } from './kubernetes/pods.ts';
 import { isDeleted, merged } from './kubernetes/store.ts';
 import { chance, pick, randomHex } from './platform/platform.ts';
 import { KEY_SECRET, lacksKey } from './truth.ts';
-import { CLUSTER, type World } from './world.ts';
+import { CLUSTER, type World, IMAGE } from './world.ts';
 
 const BACKUPS = { s3: { bucket: 'backups' } };
 const MANIFEST = 'old/id/backup/manifest.json';
@@ -22,6 +22,7 @@ export class Administrator {
   /** Every key that was ever in the Secret, newest first. */
   readonly keys: string[] = [];
   readonly #world: World;
+  #hasLostStatus = false;
 
   constructor(world: World) {
     this.#world = world;
@@ -41,6 +42,10 @@ export class Administrator {
       ...(this.seed === FOLLOWED && { follow: { archive: { clusterName: 'source' } } }),
     };
     this.applied = this.good;
+    world.store.listeners.add((before, after) => {
+      if (before?.kind === 'MemoryCluster' && before.status && !after?.status)
+        this.#hasLostStatus = true;
+    });
     world.log(`create ${JSON.stringify(this.good)}`);
     this.addKey(false);
     this.apply(this.good);
@@ -87,7 +92,10 @@ export class Administrator {
       [...kubelet.disks.values()].some((disk) => lacksKey(world, disk))
     )
       this.#storeKeys(this.keys);
-    const { message = '' } = conditionOf(cluster, 'Stalled') ?? {};
+    const { reason, message = '' } = conditionOf(cluster, 'Stalled') ?? {};
+    // Only the status has the image that ran before a mistyped one, and a guess could downgrade the members.
+    if (reason === 'ImageUnavailable' && this.#hasLostStatus)
+      this.good = { image: IMAGE, ...this.good };
     const [, adoptClusterId] = /adoptClusterId to ([-\w]+)/.exec(message) ?? [];
     if (adoptClusterId !== undefined)
       this.good = merged(this.good, { storage: { adoptClusterId } });

@@ -3,6 +3,8 @@ import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { KubeConfig } from '@kubernetes/client-node';
 import { install } from './platform/platform.ts';
+import { plantPatches } from '../sim/plant.ts';
+import { MUTANTS } from './mutants.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
@@ -10,11 +12,16 @@ const { values, positionals } = parseArgs({
     seed: { type: 'string', default: String(randomInt(2 ** 30)) },
     seeds: { type: 'string', default: '100' },
     seconds: { type: 'string', default: 'Infinity' },
-    until: { type: 'string', default: '' },
+    mutant: { type: 'string', default: '' },
     trace: { type: 'boolean', default: false },
   },
 });
 
+if (values.mutant !== '') {
+  const mutant = MUTANTS.find(({ rule }) => rule === values.mutant);
+  if (mutant === undefined) throw new Error(`there is no mutant for the rule ${values.mutant}`);
+  plantPatches(mutant);
+}
 install();
 // Expected errors, such as NotFound, would spend much of the time on their stacks.
 if (!values.trace) Error.stackTraceLimit = 0;
@@ -39,7 +46,7 @@ for (const seed of seeds) {
   totals.seeds++;
   totals.ticks += ticks;
   if (violations.size > 0) totals.failed++;
-  if (violations.has(values.until) || process.uptime() - startedAt > Number(values.seconds)) break;
+  if (violations.has(values.mutant) || process.uptime() - startedAt > Number(values.seconds)) break;
 }
 const seconds = Math.round(process.uptime() - startedAt);
 console.log(

@@ -81,7 +81,10 @@ export const LOCAL_GROUPS: readonly Group[] = [
     name: 'system:simulated',
     phase: 4,
     workers: 'shared',
-    include: [ALERT_RULES, ...testsIn('test/fuzz', 'test/history', 'test/sim')],
+    include: [
+      ALERT_RULES,
+      ...testsIn('test/fuzz', 'test/history', 'test/operator-sim', 'test/sim'),
+    ],
     exclude: [],
   },
 ];

@@ -58,6 +58,7 @@ export const GATE: Level = {
       tier: 'system',
       files: [
         ...filesIn('sim', 'sim', 'rules', 'mutants'),
+        ...filesIn('operator-sim', 'seeds'),
         ...filesIn('package', 'first-run'),
         ...testsIn('test/fuzz/native-io', 'test/fuzz/sessions', 'test/released'),
       ],
@@ -152,6 +153,10 @@ export function fullRun(seed: number): Level {
       },
       // The search for each mutant starts at seed 1, because some are caught by only one seed in hundreds.
       { ...system('mutants'), commands: [npmRun('sim:mutants')] },
+      {
+        ...system('operator-simulation', ...testsIn('test/operator-sim')),
+        commands: [npmRun('sim:operator', '--seed', seed + 1000, '--seeds', 2000)],
+      },
       system('conformance', ...testsIn('test/conformance')),
       system('shards', ...filesIn('crash', 'many-shards')),
       system('tiering', ...filesIn('crash', 'tiering')),

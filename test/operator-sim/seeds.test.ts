@@ -1,0 +1,23 @@
+/** Runs the operator's simulator for a minute. The full run sets a fresh `SEED`. */
+import { expect, test } from 'vitest';
+import { sourcesOf } from '../sim/plant.ts';
+import { MUTANTS } from './mutants.ts';
+import { simulate } from './spawn.ts';
+
+const SEED = process.env.SEED ?? '1';
+
+test(`the operator keeps its rules under generated mistakes (SEED=${SEED})`, async () => {
+  const output = await simulate('--seed', SEED, '--seeds', 400, '--seconds', 60);
+  expect(output).toMatch(/^first seed: \d+\n[1-9]\d* seeds, 0 with violations/);
+}, 300_000);
+
+test('a seed repeats its run, whichever seeds came before it', async () => {
+  const [, first, , again] = (await simulate('--trace', 7, 8, 7, 9)).split(/^ +0 create \{/m);
+  expect(first).toContain('revert all mistakes');
+  expect(again).toBe(first);
+}, 300_000);
+
+test('each rule has a mutant that still finds the text that it changes', () => {
+  expect(MUTANTS.map(({ rule }) => rule).join()).toBe('O1,O2,O3,O4,O5,O6,O7');
+  for (const mutant of MUTANTS) expect(sourcesOf(mutant).size).toBe(1);
+});
