@@ -31,7 +31,10 @@ export function ownedBy(uid: string): OwnershipTest {
 
 /** A metadata patch. `uid` makes it conflict if the object was replaced by another one with the same name. */
 export interface MetadataPatch
-  extends Pick<ObjectMeta, 'annotations' | 'ownerReferences' | 'finalizers' | 'resourceVersion'> {
+  extends Pick<
+    ObjectMeta,
+    'annotations' | 'ownerReferences' | 'finalizers' | 'resourceVersion' | 'managedFields'
+  > {
   readonly uid: string;
   readonly labels?: Readonly<Record<string, string | null>>;
 }
@@ -85,6 +88,7 @@ export class Applier {
         return { outcome: 'unchanged', object: present };
       }
       this.#log.debug({ kind: desired.kind, namespace, name, reason }, 'applying a change');
+      if (reason === 'managedFields') await this.#takeOverFields(desired.kind, namespace, name);
     }
     if (present !== undefined && controllerOf(present)?.uid !== owner?.uid)
       await this.#checkOwner(desired);
@@ -194,6 +198,33 @@ export class Applier {
       labels,
       ownerReferences,
     });
+  }
+
+  /**
+   * The tool that has restored an object manages its fields, so an apply could never remove one. Other kinds are left
+   * alone, because their restored fields include some that Kubernetes has assigned, such as a claim's volume.
+   */
+  async #takeOverFields(kind: KindName, namespace: string, name: string): Promise<void> {
+    if (kind !== 'StatefulSet' && kind !== 'Deployment' && kind !== 'Secret') return;
+    const {
+      uid = '',
+      resourceVersion = '',
+      managedFields: entries = [],
+    } = (await this.#client.find(kind, namespace, name))?.metadata ?? {};
+    if (
+      entries.some(({ manager, operation }) => manager === FIELD_MANAGER && operation === 'Apply')
+    )
+      return;
+    // These fields are immutable, so their manager has created the object.
+    const creator = entries.find(
+      ({ fieldsV1 }) =>
+        (fieldAt(fieldsV1, 'f:spec', 'f:selector') ?? fieldAt(fieldsV1, 'f:type')) !== undefined,
+    );
+    if (creator === undefined) return;
+    const managedFields = entries.map((one) =>
+      one === creator ? { ...one, manager: FIELD_MANAGER, operation: 'Apply' } : one,
+    );
+    await this.patchMetadata(kind, namespace, name, { uid, resourceVersion, managedFields });
   }
 
   /**

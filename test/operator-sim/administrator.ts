@@ -105,8 +105,8 @@ export class Administrator {
       const { labels, managedFields } = taken?.metadata ?? {};
       if (
         taken &&
-        !labels?.['holdfast.dev/cluster'] &&
-        !managedFields &&
+        !labels?.['app.kubernetes.io/managed-by'] &&
+        managedFields?.[0].manager === 'restore' &&
         stringAt(taken, 'spec', 'volumeName') === ''
       )
         store.delete(taken, 'Orphan');

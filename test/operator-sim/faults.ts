@@ -242,7 +242,10 @@ export class Faults {
     return `delete the cluster and ${isOrphaning ? 'orphan its objects' : 'retain its claims'}`;
   }
 
-  /** Like Velero, this gives every object a new UID, and drops its owners and its status. */
+  /**
+   * Like a backup tool, this gives every object a new UID and another field manager, and drops its owners and its
+   * status.
+   */
   #restoreNamespace(): string {
     const { store, cluster } = this.#world;
     if (!this.#mayStopPods || isDeleted(cluster) || !this.#rules.hasServed) return '';
@@ -250,8 +253,11 @@ export class Faults {
     for (const object of objects) store.erase(object);
     for (const object of objects) {
       if (isDeleted(object) || object.kind === 'Pod' || object.kind === 'Job') continue;
+      const managedFields = [
+        { ...object.metadata.managedFields?.[0], manager: 'restore', operation: 'Update' },
+      ];
       store.create(
-        merged(object, { metadata: { ownerReferences: null, managedFields: null }, status: null }),
+        merged(object, { metadata: { ownerReferences: null, managedFields }, status: null }),
       );
     }
     return 'restore the namespace with new UIDs';

@@ -89,7 +89,8 @@ export class Store {
       return this.create(merged(body, managed));
     }
     const live = this.require(kind, name, metadata);
-    const rest = without(live, live.metadata.managedFields?.[0].fieldsV1 ?? {}) as KubeObject;
+    const own = live.metadata.managedFields?.find((entry) => entry.manager === manager);
+    const rest = without(live, own?.fieldsV1 ?? {}) as KubeObject;
     return this.put(merged(merged(rest, fields), managed));
   }
 
