@@ -29,6 +29,7 @@ jobs:
         - kubernetes-reshape
         - kubernetes-changes
         - kubernetes-backups
+        - kubernetes-mistakes
         - kubernetes-installation
     uses: ./.github/workflows/kubernetes-part.yaml
     with: {level: full, parts: '${{ matrix.part }}'}

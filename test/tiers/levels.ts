@@ -197,6 +197,7 @@ export function fullRun(seed: number): Level {
       kubernetes('reshape', filesIn('e2e', 'reshape', 'data-tiering', 'zones')),
       kubernetes('changes', filesIn('e2e', 'changes', 'rollout', 'operator-killed', 'upgrade')),
       kubernetes('backups', filesIn('e2e', 'backup', 'backup-pods', 'follow-standby', 'gateway')),
+      kubernetes('mistakes', filesIn('e2e', 'mistakes', 'from-claims', 'primary-service')),
       kubernetes('installation', ['**']),
     ],
   };
