@@ -119,6 +119,7 @@ export class Shard {
       });
       target.commit({ slots: joined([...target.log.slots, [first, last]]) });
     }
+    if (this.slotsToGo === 0) this.goal = [];
     return leader !== this.leader || log !== this.log;
   }
 }
