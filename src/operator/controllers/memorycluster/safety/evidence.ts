@@ -43,6 +43,8 @@ function memberEvidence(
   const needed =
     status?.neededKeys ??
     listedIn(mounted ?? claims.find((one) => !isRetired(one)), ANNOTATIONS.keys);
+  // A key decrypts under any ID.
+  const digests = (encryption?.keys ?? []).map((key) => key.split(':')[1]);
   const isStopped = pod === null || pod.deleting || (status === null && pod.isRunning !== true);
   return [
     {
@@ -51,7 +53,7 @@ function memberEvidence(
       volume: volumeOf(mounted, claims),
       process: isStopped ? 'stopped' : pod.ready ? 'ready' : 'running',
       missingKeys: needed
-        .filter((key) => encryption?.keys?.includes(key) !== true)
+        .filter((key) => !digests.includes(key.split(':')[1]))
         .map((key) => key.split(':')[0]),
     },
   ];
