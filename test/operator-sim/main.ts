@@ -38,6 +38,8 @@ const seeds = positionals.length > 0 ? positionals.map(Number) : range;
 const startedAt = process.uptime();
 const totals = { seeds: 0, failed: 0, ticks: 0 };
 console.log(`first seed: ${seeds[0]}`);
+// An interrupted run still prints its totals.
+process.once('SIGINT', () => seeds.splice(0));
 for (const seed of seeds) {
   const { violations, trace, ticks } = await runSeed(seed);
   if (values.trace) console.log(trace.join('\n'));
