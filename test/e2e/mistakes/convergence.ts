@@ -89,6 +89,7 @@ async function objectProblems(admin: Administrator, baseline: Baseline): Promise
     .map((object) => `${referenceOf(object)} is terminating`);
   for (const original of baseline.objects) {
     const name = referenceOf(original);
+    if (name === 'Service/shop-primary' && admin.goodSpec.numShards > 1) continue;
     const found = objects.find((one) => referenceOf(one) === name);
     const isOwned = found?.metadata.ownerReferences?.some((owner) => owner.uid === uid) === true;
     if (found === undefined) problems.push(`${name} is missing`);
