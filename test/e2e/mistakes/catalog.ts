@@ -1,5 +1,4 @@
 /** Lists the mistakes of an administrator, and decides which of them may overlap. */
-import { LABELS } from '#api/names.ts';
 import type { Prng } from '#base/prng.ts';
 import { isRecord, type KubeObject } from '#kube/object.ts';
 import { holder, kill } from '../operator-pods.ts';
@@ -90,18 +89,8 @@ const stripOwners: Make = async (admin, random) => {
 };
 
 const stripLabels: Make = async (admin, random) => {
-  const kind = pick(random, ALL_KINDS);
-  for (const object of oneOrAll(random, await admin.discover(kind))) {
-    const { [LABELS.role]: _, ...labels } = object.metadata.labels ?? {};
+  for (const object of oneOrAll(random, await admin.discover(pick(random, ALL_KINDS))))
     await patchMetadata(admin, object, { labels: null });
-    admin.undo.push(async () => {
-      const now = (await admin.discover(kind)).find(
-        ({ metadata }) => metadata.uid === object.metadata.uid,
-      );
-      if (now !== undefined)
-        await patchMetadata(admin, now, { labels: { ...labels, ...now.metadata.labels } });
-    });
-  }
 };
 
 const stripStatus: Make = (admin) =>
