@@ -79,7 +79,7 @@ export const ANNOTATIONS = {
   zone: 'holdfast.dev/zone',
   /** On a retired claim: the zone to which its member moves. */
   nextZone: 'holdfast.dev/next-zone',
-  /** On a claim, until its member reports that the volume belongs to a shard. */
+  /** On claims: `true` until its member reports that the volume belongs to a shard. */
   empty: 'holdfast.dev/empty',
   /** On claims: the fingerprints of the encryption keys that the files need. */
   keys: 'holdfast.dev/keys',

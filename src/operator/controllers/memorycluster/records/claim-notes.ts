@@ -30,7 +30,8 @@ export function claimNotes(
     [ANNOTATIONS.keys]: [...keys].toSorted().join(),
     [ANNOTATIONS.memberId]:
       status?.memberId ?? claim?.metadata.annotations?.[ANNOTATIONS.memberId] ?? '',
-    [ANNOTATIONS.empty]: isEmpty ? 'true' : '',
+    // An apply could not remove the annotation from a claim that another tool has restored.
+    [ANNOTATIONS.empty]: String(isEmpty),
     [ANNOTATIONS.removedShards]: member.shard === shards[0].name ? removedShards(view).join() : '',
   });
 }

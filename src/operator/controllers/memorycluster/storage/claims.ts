@@ -40,7 +40,7 @@ export function templateClaim(set: KubeObject | undefined): string {
 }
 
 export function isMarkedEmpty({ metadata }: KubeObject): boolean {
-  return metadata.annotations?.[ANNOTATIONS.empty] !== undefined;
+  return metadata.annotations?.[ANNOTATIONS.empty] === 'true';
 }
 
 /** Returns the items of an annotation that is a list with commas. */
