@@ -123,6 +123,12 @@ export class Rules {
       'template',
     ) as KubeObject;
     const [next, current] = [template, pod].map((one) => mounted(one, 'persistentVolumeClaim')[0]);
+    // The operator recreates its own Secrets.
+    const missing = mounted(template, 'secret').find(
+      (name) => !name.startsWith(CLUSTER) && !world.store.get('Secret', name),
+    );
+    if (disk.isOpen && missing !== undefined)
+      world.violate('O4', `${disk.member} was stopped although Secret ${missing} is missing`);
     const why = disk.isOpen ? whyDoomed(world, disk) : '';
     if (why !== '' && (next === current || !this.#canSpare(disk)))
       world.violate('O4', `${disk.member} was stopped although ${why}`);

@@ -23,6 +23,8 @@ export interface MemberEvidence extends Member {
   readonly process: 'stopped' | 'running' | 'ready';
   /** The IDs of the keys that its files need and that its key file lacks. */
   readonly missingKeys: readonly string[];
+  /** A Secret without which its next process cannot start on any volume, if that is missing or invalid. */
+  readonly missingSecret?: string | undefined;
 }
 
 export interface Evidence {
@@ -79,6 +81,9 @@ function whyUnsafeForMember(
     return whyMajorityNeeds(member, members);
   }
   if (member === undefined) return `the state of ${name} is unknown`;
+  const startsAgain = step === 'restart' || step === 'replace-volume';
+  if (startsAgain && member.missingSecret !== undefined && member.process !== 'stopped')
+    return `${name} cannot start without Secret ${member.missingSecret}`;
   switch (step) {
     case 'remove-member':
       return whyMemberIsNeeded(member, evidence);

@@ -1,8 +1,8 @@
 /** Converts the observed state of a cluster to the evidence of the safety gate. Pure. */
-import { ANNOTATIONS } from '#api/names.ts';
+import { ANNOTATIONS, peerTlsSecretName } from '#api/names.ts';
 import type { Evidence, MemberEvidence } from '#control/safety/gate.ts';
-import { parseMemberName } from '#control/topology/members.ts';
-import { fieldAt, type KubeObject } from '#kube/object.ts';
+import { parseMemberName, type Member } from '#control/topology/members.ts';
+import { fieldAt, type KubeObject, stringAt } from '#kube/object.ts';
 import type { Observed, ObservedMember } from '#operator/controllers/memorycluster/observed.ts';
 import { knownClusterId } from '#operator/controllers/memorycluster/records/records.ts';
 import {
@@ -33,7 +33,7 @@ export function evidenceOf(observed: Observed): Evidence {
 }
 
 function memberEvidence(
-  { encryption }: Observed,
+  observed: Observed,
   { name, pod, status }: ObservedMember,
   claims: readonly KubeObject[],
 ): readonly MemberEvidence[] {
@@ -44,7 +44,7 @@ function memberEvidence(
     status?.neededKeys ??
     listedIn(mounted ?? claims.find((one) => !isRetired(one)), ANNOTATIONS.keys);
   // A key decrypts under any ID.
-  const digests = (encryption?.keys ?? []).map((key) => key.split(':')[1]);
+  const digests = (observed.encryption?.keys ?? []).map((key) => key.split(':')[1]);
   const isStopped = pod === null || pod.deleting || (status === null && pod.isRunning !== true);
   return [
     {
@@ -52,6 +52,7 @@ function memberEvidence(
       status,
       volume: volumeOf(mounted, claims),
       process: isStopped ? 'stopped' : pod.ready ? 'ready' : 'running',
+      missingSecret: missingSecret(observed, member, needed.length > 0),
       missingKeys: needed
         .filter((key) => !digests.includes(key.split(':')[1]))
         .map((key) => key.split(':')[0]),
@@ -66,4 +67,18 @@ function volumeOf(
   if (!claims.some(mayHoldData)) return 'none';
   if (mounted === undefined) return 'present';
   return isTerminating(mounted) ? 'deleting' : isRetired(mounted) ? 'retired' : 'present';
+}
+
+function missingSecret(
+  { object, encryption, certificates }: Observed,
+  { name, kind }: Member,
+  isEncrypted: boolean,
+): string | undefined {
+  if (isEncrypted && encryption?.keys === undefined)
+    return stringAt(object, 'spec', 'storage', 'encryption', 'secretName');
+  if (kind === 'data' && certificates.given?.ca === '')
+    return stringAt(object, 'spec', 'tls', 'secretName');
+  return certificates.peers.get(name)?.renew === 'Missing'
+    ? peerTlsSecretName(object.metadata.name, name)
+    : undefined;
 }
