@@ -1,9 +1,10 @@
 /**
  * Caches the objects of one kind that a Reflector has seen, by key and by index. The objects are shared and must not be
- * modified. Managed fields are kept only for the operator's field manager, because apply compares them.
+ * modified. Managed fields are kept only for the operator's field manager, because apply compares them, and for edits
+ * of pod templates.
  */
 import { invariant } from '#base/invariant.ts';
-import { keyOf } from './object.ts';
+import { keyOf, fieldAt, type ManagedFields } from './object.ts';
 import type { KubeObject } from './object.ts';
 
 /** Returns the index values of an object. */
@@ -12,11 +13,22 @@ export type Indexer = (object: KubeObject) => readonly string[];
 /** Field managers whose managed fields the cache keeps. */
 const KEPT_MANAGERS: ReadonlySet<string> = new Set(['holdfast-operator']);
 
+/** True if another manager than the operator has set a field in the spec of a pod template, or its update strategy. */
+export function editsTemplate({ manager = '', fieldsV1 }: ManagedFields): boolean {
+  const spec = fieldAt(fieldsV1, 'f:spec');
+  return (
+    !KEPT_MANAGERS.has(manager) &&
+    (fieldAt(spec, 'f:template', 'f:spec') ?? fieldAt(spec, 'f:updateStrategy')) !== undefined
+  );
+}
+
 /** Returns a copy of `object` without the managed fields that the operator never reads. */
 export function trimmed(object: KubeObject): KubeObject {
   const { managedFields, ...metadata } = object.metadata;
   const kept = managedFields?.filter(
-    (entry) => entry.operation === 'Apply' && KEPT_MANAGERS.has(entry.manager ?? ''),
+    (entry) =>
+      (entry.operation === 'Apply' && KEPT_MANAGERS.has(entry.manager ?? '')) ||
+      editsTemplate(entry),
   );
   return {
     ...object,

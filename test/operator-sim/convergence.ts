@@ -72,6 +72,15 @@ function shapeDifference(world: World, { spec }: KubeObject): string {
       return 'a member lacks its pod or a Secret';
     if (claimOf(world, disk)?.metadata.labels?.[RETIRED] !== undefined)
       return 'a member runs on a retired claim';
+    const [container] = listAt(
+      store.get('StatefulSet', disk.member),
+      'spec',
+      'template',
+      'spec',
+      'containers',
+    );
+    if (!stringAt(container, 'image').startsWith('holdfast:'))
+      return 'a template has an unavailable image';
     const restart = stringAt(
       store.get('StatefulSet', disk.member),
       'spec',

@@ -4,7 +4,7 @@
  */
 import { COMMANDS } from '#api/names.ts';
 import { ApiError } from '#kube/errors.ts';
-import { fieldAt, type KubeObject } from '#kube/object.ts';
+import { fieldAt, type KubeObject, listAt } from '#kube/object.ts';
 import { WATCHED } from '#operator/controllers/context.ts';
 import type { Administrator } from './administrator.ts';
 import { RESTARTED_AT } from './convergence.ts';
@@ -56,6 +56,7 @@ export class Faults {
       [2, () => this.#changeKey()],
       [2, () => this.#command()],
       [1, () => this.#rolloutRestart()],
+      [1, () => this.#editTemplates()],
       [1, () => this.#snapshot()],
       [1, () => this.#crashMember()],
     ];
@@ -327,6 +328,26 @@ export class Faults {
         spec: { template: { metadata: { annotations: { [RESTARTED_AT]: timestamp() } } } },
       });
     return describe('rollout restart', sets);
+  }
+
+  #editTemplates(): string {
+    const { store } = this.#world;
+    const sets = this.#victims(store.list('StatefulSet'));
+    const edit = {
+      manager: 'kubectl-set',
+      operation: 'Update',
+      fieldsV1: { 'f:spec': { 'f:template': { 'f:spec': {} } } },
+    };
+    for (const set of sets) {
+      const containers = listAt(set, 'spec', 'template', 'spec', 'containers').map((one) =>
+        merged(one, { image: 'typo' }),
+      );
+      store.patch(set, {
+        metadata: { managedFields: [...(set.metadata.managedFields ?? []), edit] },
+        spec: { template: { spec: { containers } } },
+      });
+    }
+    return describe('set the image of', sets);
   }
 
   #snapshot(): string {

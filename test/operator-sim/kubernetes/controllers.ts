@@ -1,7 +1,7 @@
 /** Models the controllers of Kubernetes: garbage collection, workloads, volume binding and volume protection. */
 import { isDeepStrictEqual } from 'node:util';
 import { matchesSelector } from '#kube/label-selector.ts';
-import { controllerOf, fieldAt, type KubeObject, stringAt } from '#kube/object.ts';
+import { controllerOf, fieldAt, type KubeObject, stringAt, listAt } from '#kube/object.ts';
 import { conditionOf, mounted, schedule, warn, whyPodRefused } from './pods.ts';
 import { CLAIM, CLAIM_PROTECTION, isDeleted, requestOf, type Store } from './store.ts';
 
@@ -50,11 +50,21 @@ function runWorkload(store: Store, workload: KubeObject, refusesPods: boolean): 
   const template = fieldAt(workload, 'spec', 'template') as KubeObject;
   const ownerReferences = [{ apiVersion, kind, name, uid, controller: true }];
   const isWanted = fieldAt(workload, 'spec', 'replicas') !== 0;
+  const revision = [
+    template.metadata.annotations?.['holdfast.dev/spec-hash'],
+    stringAt(listAt(template, 'spec', 'containers')[0], 'image'),
+  ].join();
+  if (kind === 'StatefulSet' && stringAt(workload, 'status', 'updateRevision') !== revision)
+    store.patch(workload, { status: { updateRevision: revision } });
   const pod = store.get('Pod', `${name}-0`);
   if (pod === undefined) {
     if (!isWanted || conditionOf(workload, 'Complete') !== undefined) return;
     const refusal = refusesPods ? 'denied by admission' : whyPodRefused(store, template.spec);
-    const metadata = { ...template.metadata, name: `${name}-0`, ownerReferences };
+    const labels = {
+      ...template.metadata.labels,
+      ...(kind === 'StatefulSet' && { 'controller-revision-hash': revision }),
+    };
+    const metadata = { ...template.metadata, labels, name: `${name}-0`, ownerReferences };
     if (refusal === '')
       store.create({ kind: 'Pod', metadata, spec: template.spec, status: { phase: 'Pending' } });
     else warn(store, workload, refusal);

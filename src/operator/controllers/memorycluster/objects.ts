@@ -1,8 +1,8 @@
 /**
  * Plans the actions that create, update and delete a cluster's Kubernetes objects. This file writes a member's
- * StatefulSet only if it is missing, if the cluster is suspended, or if its `replicas` is not 1. Any other change waits
- * until the rollout reaches the member (rollout/rollout.ts). An operator upgrade therefore restarts no member by
- * itself. Pure.
+ * StatefulSet only if it is missing or edited, if the cluster is suspended, or if its `replicas` is not 1. Any other
+ * change waits until the rollout reaches the member (rollout/rollout.ts). An operator upgrade therefore restarts no
+ * member by itself. Pure.
  */
 import { ANNOTATIONS, claimName, LABELS, memberServiceName } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
@@ -44,6 +44,7 @@ import {
   keepsClaims,
 } from './storage/claims.ts';
 import { claimNotes } from './records/claim-notes.ts';
+import { editsTemplate } from '#kube/cache.ts';
 
 /**
  * Returns the actions for all objects except certificates and rollout updates.
@@ -95,7 +96,7 @@ function memberActions(view: ClusterView, holdsVolumes: boolean, now: string): r
       actions.push(claimAction(view, member, size || volumeSizeOf(view, member), now));
     }
     const live = liveSet(view, member);
-    if (live === undefined || mayWrite(live, view.context.spec.suspend)) {
+    if (live === undefined || mayWrite(view, member, live)) {
       actions.push({ type: 'apply', manifest: desiredSet(view, member) });
     }
   }
@@ -176,7 +177,20 @@ export function isCurrent(view: ClusterView, member: Member): boolean {
   const wanted = inputsHash(inputsOf(view, member));
   const template = templateHash(live);
   const pod = view.observed.members.get(member.name)?.pod ?? null;
-  return template === wanted && (pod === null || pod.specHash === wanted);
+  return (
+    template === wanted &&
+    (pod === null || pod.specHash === wanted) &&
+    !failsOnOldTemplate(view, member)
+  );
+}
+
+/** Returns true if the pod cannot start, and the template has changed since. An edit by hand changes no input. */
+export function failsOnOldTemplate(view: ClusterView, member: Member): boolean {
+  const { members, podFailures } = view.observed;
+  const { revision = '', unschedulable = '' } = members.get(member.name)?.pod ?? {};
+  if (unschedulable === '' && !podFailures.some((one) => one.member === member.name)) return false;
+  const newest = stringAt(liveSet(view, member), 'status', 'updateRevision');
+  return newest !== '' && revision !== newest;
 }
 
 /** Returns true if the member's template is updated but its pod still has the old one. */
@@ -219,9 +233,13 @@ export function templateHash(set: KubeObject): string {
   return stringAt(set, 'spec', 'template', 'metadata', 'annotations', ANNOTATIONS.specHash);
 }
 
-/** A StatefulSet may be written outside a rollout if the cluster is suspended or `replicas` is not 1. */
-function mayWrite(live: KubeObject, suspend: boolean): boolean {
-  return suspend || numberAt(live, 'spec', 'replicas') !== 1;
+/** Outside a rollout, a write may only suspend the member, restore `replicas`, or undo an edit of its template. */
+function mayWrite(view: ClusterView, member: Member, live: KubeObject): boolean {
+  if (view.context.spec.suspend || numberAt(live, 'spec', 'replicas') !== 1) return true;
+  return (
+    live.metadata.managedFields?.some(editsTemplate) === true &&
+    templateHash(live) === inputsHash(inputsOf(view, member))
+  );
 }
 
 function inputsOf(view: ClusterView, member: Member) {

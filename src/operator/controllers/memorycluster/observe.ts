@@ -219,6 +219,7 @@ export function observePod(pod: KubeObject, nodes: ReadonlyMap<string, ObservedN
       ) !== undefined,
     specHash: annotations[ANNOTATIONS.specHash] ?? '',
     certificatesVersion: annotations[ANNOTATIONS.certificates] ?? '',
+    revision: labels['controller-revision-hash'] ?? '',
     restartedAt: annotations[ANNOTATIONS.restartedAt] ?? '',
     claim: claimsOf(pod).at(0) ?? '',
     roleLabel: labels[LABELS.role] ?? '',

@@ -149,6 +149,8 @@ export interface ObservedPod {
   /** True if the kubelet reports the member's container as running. */
   readonly isRunning?: boolean;
   readonly specHash: string;
+  /** Kubernetes' revision of the template from which the pod was created. */
+  readonly revision?: string;
   /** Identifies the certificates for which the operator last asked the kubelet to update the pod's Secrets. */
   readonly certificatesVersion?: string;
   /** The time of the last `kubectl rollout restart` before the pod was created. */

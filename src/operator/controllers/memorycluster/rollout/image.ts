@@ -7,6 +7,7 @@ import { ANNOTATIONS } from '#api/names.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { containerOf } from './engine-version.ts';
+import { editsTemplate } from '#kube/cache.ts';
 
 export interface ImageDecision {
   readonly image: string;
@@ -22,16 +23,16 @@ export function decideImage(
   asked: string,
 ): ImageDecision {
   const imageOf = (set: KubeObject): string => stringAt(containerOf(set), 'image');
-  const running = sets
-    .filter((set) => {
-      const { pod = null, status = null } = members.get(set.metadata.name) ?? {};
-      return (
-        status !== null &&
-        pod?.specHash ===
-          stringAt(set, 'spec', 'template', 'metadata', 'annotations', ANNOTATIONS.specHash)
-      );
-    })
-    .map(imageOf);
+  const running = sets.flatMap((set) => {
+    const { pod = null, status = null } = members.get(set.metadata.name) ?? {};
+    if (status === null || pod === null) return [];
+    if (set.metadata.managedFields?.some(editsTemplate) === true) return [pod.image];
+    // Admission may rewrite the image of a pod, so an unedited template is the better source.
+    return pod.specHash ===
+      stringAt(set, 'spec', 'template', 'metadata', 'annotations', ANNOTATIONS.specHash)
+      ? [imageOf(set)]
+      : [];
+  });
   const { image = '', fallbackImage = '' } = effective ?? {};
   const candidates = [
     running.includes(image) ? '' : fallbackImage,

@@ -14,6 +14,7 @@ import {
   templateHash,
   wantedClaim,
   withOnlyNewClaim,
+  failsOnOldTemplate,
 } from '#operator/controllers/memorycluster/objects.ts';
 import { planScheduling } from '#operator/controllers/memorycluster/scheduling/placeholder-plan.ts';
 import type { EventInput } from '#control/status/event.ts';
@@ -208,7 +209,8 @@ function restart(view: ClusterView, member: Member, set: Manifest, isRequested: 
     actions.push({ type: 'apply', manifest: set });
   }
   const pod = observedMember?.pod ?? null;
-  if (pod === null || pod.deleting || (pod.specHash === wanted && !isRequested)) {
+  const isDue = pod?.specHash !== wanted || isRequested || failsOnOldTemplate(view, member);
+  if (pod === null || pod.deleting || !isDue) {
     return { ...NOTHING, actions };
   }
   actions.push({
