@@ -5,8 +5,7 @@
 import { withDefaultLocation } from '#api/default-location.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { ANNOTATIONS, CONTAINERS, LABELS, podName } from '#api/names.ts';
-import { ownedBy } from '#kube/apply.ts';
-import { itemNamed, keyOf, listAt, stringAt, fieldAt } from '#kube/object.ts';
+import { itemNamed, keyOf, listAt, stringAt, fieldAt, controllerOf } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { INDEX, parsed } from '#operator/controllers/context.ts';
@@ -188,8 +187,8 @@ function observePlaceholders(
   nodes: ReadonlyMap<string, ObservedNode>,
 ): Observed['placeholders'] {
   const key = keyOf(cluster);
-  const pods = env.caches.Pod.by(INDEX.placeholder, key).filter(
-    ownedBy(cluster.metadata.uid ?? ''),
+  const pods = env.caches.Pod.by(INDEX.placeholder, key).filter((pod) =>
+    [cluster.metadata.uid, undefined].includes(controllerOf(pod)?.uid),
   );
   return {
     pods: new Map(pods.map((pod) => [pod.metadata.name, pod])),

@@ -13,6 +13,7 @@ import type { PodRefusal } from '#operator/controllers/memorycluster/observed.ts
 import type { ClusterContext, Manifest } from '#control/resources/manifest.ts';
 import { placeholderPod } from './placeholder-pod.ts';
 import { fitsQuotaAfter, withMinimums } from './pod-resources.ts';
+import { matchesSelector } from '#kube/label-selector.ts';
 
 export const RETRY_MS = 10_000;
 /** Part of the API server's message if RBAC denies the request, which says nothing about the member's pod. */
@@ -87,10 +88,19 @@ export class PlaceholderStore {
       });
       return '';
     } catch (error) {
-      if (isConflict(error)) return '';
+      if (isConflict(error)) return await this.#restoreLabels(pod);
       if (isRefusal(error)) return error.message;
       throw error;
     }
+  }
+
+  /** A placeholder that has lost its labels is missing from the cache, but still has its name. */
+  async #restoreLabels({ metadata: { namespace, name, labels } }: Manifest): Promise<string> {
+    const live = await this.#client.find('Pod', namespace, name);
+    if (live === undefined || matchesSelector({ matchLabels: labels }, live.metadata.labels ?? {}))
+      return '';
+    await this.#client.merge('Pod', namespace, name, { metadata: { labels } });
+    return '';
   }
 
   /** Returns the volume's topology. Mounting the claim instead could attach the volume to the placeholder's node. */
