@@ -94,3 +94,16 @@ test('deletion protection keeps even a volume that its member has left', () => {
     whyUnsafe({ step: 'delete-volume', member: MEMBER }, { ...evidence(), isProtected: true }),
   ).toContain('deletion protection');
 });
+
+test.each(['present', 'retired', 'deleting'] as const)(
+  'a learner on a %s volume is promoted only if the volume stays',
+  (volume) => {
+    const base = evidence();
+    const shards = new Map([
+      ['0003', base.shards.get('0003')?.map((one) => ({ ...one, volume })) ?? []],
+    ]);
+    expect(whyUnsafe({ step: 'promote', member: MEMBER }, { ...base, shards }) === '').toBe(
+      volume === 'present',
+    );
+  },
+);

@@ -43,7 +43,13 @@ export interface MemberStep {
    * `replace-volume` gives up the member's current data, and `delete-volume` destroys a volume that it has left.
    * `suspend` stops the member together with all others.
    */
-  readonly step: 'remove-member' | 'replace-volume' | 'delete-volume' | 'restart' | 'suspend';
+  readonly step:
+    | 'promote'
+    | 'remove-member'
+    | 'replace-volume'
+    | 'delete-volume'
+    | 'restart'
+    | 'suspend';
   readonly member: Pick<Member, 'name' | 'shard'>;
 }
 
@@ -85,6 +91,10 @@ function whyUnsafeForMember(
   if (startsAgain && member.missingSecret !== undefined && member.process !== 'stopped')
     return `${name} cannot start without Secret ${member.missingSecret}`;
   switch (step) {
+    case 'promote':
+      return member.volume === 'present' && member.process !== 'stopped'
+        ? ''
+        : `${name} does not become a voter on a volume that it is about to leave`;
     case 'remove-member':
       return whyMemberIsNeeded(member, evidence);
     case 'replace-volume':

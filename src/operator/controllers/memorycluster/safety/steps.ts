@@ -41,6 +41,17 @@ export function stepsOf(action: Action, observed: Observed): readonly Step[] | n
         restartStep(observed, memberOf(action.pod)?.name ?? '', action.claim),
         memberOf(action.pod),
       );
+    case 'change-membership': {
+      if (action.change !== 'promote') return null;
+      const learner = observed.members
+        .values()
+        .find(({ status }) => status?.memberId === action.memberId);
+      // The learner may have stopped answering since the plan. The gate refuses a member that it does not know.
+      return stepFor(
+        'promote',
+        parseMemberName(learner?.name ?? '') ?? { name: action.memberId, shard: '' },
+      );
+    }
     case 'set-aside':
       return stepFor('replace-volume', parseMemberName(action.member));
     case 'retire-shard':
