@@ -2,13 +2,15 @@
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import { unownedSlots } from '#control/topology/resharding.ts';
+import { unownedSlots, ownersOf } from '#control/topology/resharding.ts';
 import type { ObservedAcl } from '#control/topology/settings.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import type { PlannedShard } from '#control/topology/shards.ts';
 import type { SlotRange } from '#control/topology/slots.ts';
 import type { Settings } from '#protocol/admin/wire.ts';
 import { findNamed } from './find-named.ts';
+import { countSlots } from '#control/topology/balance.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
 
 export type ClusterIntent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
 
@@ -48,10 +50,20 @@ export function slotOwnership(
   previous: MemoryClusterStatus | undefined,
 ): SlotOwnership {
   const isFormed = shards.every(({ record }) => record !== undefined);
+  const settled = shards.filter((shard) => !hasNoSlots(shard, planned, previous));
+  const before = shards.map(({ name }) => findNamed(previous?.shards, name) ?? { name, slots: [] });
   return {
-    settled: shards.filter((shard) => !hasNoSlots(shard, planned, previous)),
-    unowned: isFormed ? (unownedSlots(shards, previous?.shards ?? []) ?? []) : [],
+    settled: hasHiddenOwner(shards, settled) ? shards : settled,
+    unowned: isFormed ? (unownedSlots(shards, before) ?? []) : [],
   };
+}
+
+/** True if slots are missing that only a seemingly empty shard can own. Its last status may be lost or outdated. */
+function hasHiddenOwner(shards: readonly ShardView[], settled: readonly ShardView[]): boolean {
+  const led = shards.filter(({ primary }) => primary !== undefined);
+  if (led.length === shards.length || settled.some(({ primary }) => primary === undefined))
+    return false;
+  return countSlots((ownersOf(led) ?? []).flatMap(({ slots }) => slots)) < SLOT_COUNT;
 }
 
 /** Returns true if the shard is being added or removed and owns no slots, so no client depends on it. */
