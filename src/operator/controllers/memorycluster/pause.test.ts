@@ -3,7 +3,15 @@ import type { MigrationStatus } from '#protocol/admin/wire.ts';
 import type { SlotTransfer } from '#control/topology/balance.ts';
 import type { Observed, SnapshotSummary } from './observed.ts';
 import { plan } from './plan.ts';
-import { changed, NOW, running, serving, withApplied, withMember } from './testing/observations.ts';
+import {
+  changed,
+  NOW,
+  running,
+  serving,
+  withApplied,
+  withMember,
+  created,
+} from './testing/observations.ts';
 
 const IDLE: MigrationStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
 const MAKING: SnapshotSummary = {
@@ -66,4 +74,15 @@ test('slot migration pauses only while a backup is capturing the shards', () => 
       ...moving,
     });
   }
+});
+
+test('a change to Retain releases the claims of a paused cluster', () => {
+  const { cluster, object } = created({ spec: { paused: true } });
+  const owning = serving({ spec: { storage: { reclaimPolicy: 'Delete' } } });
+  const release = { type: 'repair-metadata', object: { metadata: { ownerReferences: [] } } };
+  expect(plan({ ...owning, cluster, object }, NOW).actions).toMatchObject([
+    release,
+    release,
+    release,
+  ]);
 });

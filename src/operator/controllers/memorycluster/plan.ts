@@ -150,7 +150,8 @@ export function plan(observed: Observed, now: string): Plan {
     ...rollout.actions,
     ...archiverActions(view, status, now),
     ...followActions(view, following, status, now),
-    ...(heldBy === 'snapshot' ? deletion.actions : automaticSnapshots(view, now)),
+    ...deletion.actions,
+    ...(heldBy === 'snapshot' ? [] : automaticSnapshots(view, now)),
   ]);
   const requeueAfterMs =
     followRequeueMs(view, following) ?? (follows ? BUSY_MS : requeueAfter(view, status));

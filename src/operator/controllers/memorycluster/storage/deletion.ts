@@ -59,6 +59,7 @@ export function planDeletion(
   const owned = allClaimsOf(observed).filter(
     (claim) => clusterIdOf(claim) !== '' && ownedBy(uid)(claim),
   );
+  const releases = isRetaining ? owned.map((claim) => release(claim, uid)) : [];
   if (deletionTimestamp === undefined) {
     const wanted = [
       ...(isRetaining && owned.length === 0 ? [] : [FINALIZERS.claims]),
@@ -66,7 +67,9 @@ export function planDeletion(
       ...(name === '' ? [] : [FINALIZERS.finalSnapshot]),
       ...(view === null || archiveSettings(view.context.spec) === null ? [] : [FINALIZERS.archive]),
     ];
-    return view === null ? NOTHING : { ...NOTHING, finalizers: withOurs(finalizers, wanted) };
+    return view === null
+      ? NOTHING
+      : { ...NOTHING, actions: releases, finalizers: withOurs(finalizers, wanted) };
   }
   if (isProtected && finalizers.includes(FINALIZERS.deletionProtection)) {
     // The final Snapshot waits too: the cluster may take writes for a long time yet.
@@ -78,8 +81,7 @@ export function planDeletion(
   const pending = isDue ? pendingSnapshot(view, name, deletionTimestamp) : null;
   if (pending !== null) return pending;
   if (view !== null && isWaiting(deletionWait(view, now))) return { ...NOTHING, heldBy: 'archive' };
-  if (isRetaining && owned.length > 0)
-    return { ...NOTHING, actions: owned.map((claim) => release(claim, uid)) };
+  if (releases.length > 0) return { ...NOTHING, actions: releases };
   return { ...NOTHING, finalizers: withOurs(finalizers, []) };
 }
 
