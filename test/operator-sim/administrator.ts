@@ -89,6 +89,7 @@ export class Administrator {
     const { store, kubelet, cluster } = world;
     if (
       !store.get('Secret', KEY_SECRET) ||
+      conditionOf(cluster, 'Restartable')?.reason === 'KeyMissing' ||
       [...kubelet.disks.values()].some((disk) => lacksKey(world, disk))
     )
       this.#storeKeys(this.keys);

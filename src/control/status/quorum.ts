@@ -14,7 +14,9 @@ const ELECTION_MS = 15_000;
 
 export function isBootstrapped(shard: ShardView): boolean {
   const { step } = shard.formation;
-  return step === 'formed' || step === 'bootstrap' || dataLoss(shard) !== null;
+  const isRebuilt =
+    step === 'record' && shard.members.some(({ status }) => status?.formed === true);
+  return step === 'formed' || step === 'bootstrap' || isRebuilt || dataLoss(shard) !== null;
 }
 
 /** Returns the message for a formed shard that has lost all its disks; null for any other shard. */

@@ -240,6 +240,11 @@ function evaluateEncryption(
   patch: Patch,
 ): readonly Refusal[] {
   const { encryption } = observed;
+  // The API server cannot refuse this change if the MemoryCluster was created again.
+  if (spec.storage.encryption.secretName === '' && sets.some(isEncrypted)) {
+    const message = 'the members are encrypted: set storage.encryption.secretName again';
+    return [{ reason: 'ChangeNotSupported', message }];
+  }
   if (encryption === null || encryption.problem === null) return [];
   if (sets.length > 0 && !sets.some(isEncrypted)) {
     patch.storage = { ...(patch.storage ?? spec.storage), encryption: { secretName: '' } };
@@ -248,7 +253,9 @@ function evaluateEncryption(
 }
 
 /** Blocks a new cluster while the backup to restore is not available. */
-function evaluateRestoreSource({ restore }: Observed, isNew: boolean): readonly Refusal[] {
+function evaluateRestoreSource({ restore, live }: Observed, isNew: boolean): readonly Refusal[] {
+  // Existing claims block the cluster too, and their data is newer than the backup.
+  if (claimsOf({ live }).some((claim) => clusterIdOf(claim) !== '')) return [];
   if (!isNew || restore === null || restore.origin !== null) return [];
   if (restore.archive !== undefined) return [{ reason: 'NoPlace', message: restore.problem }];
   return [{ reason: 'SnapshotNotReady', message: `snapshotName: ${restore.problem}` }];

@@ -19,9 +19,12 @@ export function restartable({ evidence, departed, context }: ClusterView): Clust
   const locked = members.filter(({ missingKeys }) => missingKeys.length > 0);
   if (locked.length > 0) {
     const keys = truncatedList([...new Set(locked.flatMap(({ missingKeys }) => missingKeys))]);
-    const message =
-      `the files of ${names(locked)} need the encryption key ${keys}, which Secret ` +
-      `${context.spec.storage.encryption.secretName} lacks; put the key back, and delete no pod meanwhile`;
+    const { secretName } = context.spec.storage.encryption;
+    const fix =
+      secretName === ''
+        ? 'set storage.encryption.secretName'
+        : `it was removed from Secret ${secretName} or replaced, so put it back`;
+    const message = `the files of ${names(locked)} need the encryption key ${keys}: ${fix}, and delete no pod meanwhile`;
     return { type, status: 'False', reason: 'KeyMissing', message };
   }
   return { type, status: 'True', reason: 'CanRestart', message: 'every member can start again' };
