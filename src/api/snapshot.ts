@@ -138,6 +138,9 @@ export const snapshotStatus = object('The observed state of the Snapshot.', {
   completedAt: timestamp(
     'The time when the backup completed. A copy shows the time of the original backup.',
   ),
+  claimUid: text('The UID of the claim that has the backup, if it is on a volume.', {
+    maxLength: 63,
+  }),
   verifiedAt: timestamp('The time of the last successful verification.'),
   conditions,
 });

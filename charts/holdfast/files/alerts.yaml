@@ -227,7 +227,7 @@ groups:
           severity: warning
         annotations:
           summary: Backups of {{ $labels.namespace }}/{{ $labels.memorycluster }} are failing
-          description: "The last automatic snapshot failed, is blocked, did not pass verification or is overdue, or a backup needs a missing encryption key. The cluster is serving, but its newest good backup is getting older. Check the BackupHealthy condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
+          description: "The last automatic snapshot failed, is blocked, did not pass verification or is overdue, or a backup has lost its encryption key or its claim. The cluster is serving, but its newest good backup is getting older. Check the BackupHealthy condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
           runbook: docs/ALERTS.md#holdfastbackupsfail
       - alert: HoldfastVotersConcentrated
         expr: max by (cluster, namespace, memorycluster, domain) (holdfast_operator_memorycluster_shard_concentrated) == 1

@@ -24,6 +24,10 @@ export const BACKUP_HEALTHY = {
       'The last verified snapshot is damaged or could not be read.',
       'Fix the error in the message, and create another Snapshot with `verify`. The next automatic snapshot is verified immediately.',
     ],
+    VolumeMissing: [
+      'The claim that has the backup of a Snapshot was deleted or replaced.',
+      'Create a new Snapshot, and follow the condition `Ready` of the one in the message.',
+    ],
     KeyMissing: [
       'A Snapshot of the cluster or a part of its log archive cannot be read, because the Secret of `backups.encryption` lacks its key.',
       'Add the key to the Secret as a further line. If the key is lost, create a new Snapshot and delete those that need it.',

@@ -57,6 +57,10 @@ export const SNAPSHOT_CONDITIONS = {
         'The backup failed.',
         'Fix the error in the message, then delete the Snapshot and create it again.',
       ],
+      VolumeMissing: [
+        'The claim to which the backup was written was deleted or replaced.',
+        'If you have restored the claim, set `verify` to false and then to true. Otherwise set `deletionPolicy` to `Retain`, and delete the Snapshot.',
+      ],
       KeyMissing: [
         'The backup is complete but cannot be read, because the Secret of `backups.encryption` is missing or lacks its key.',
         'Add the key to the Secret as a further line. If the key is lost, delete the Snapshot.',

@@ -5,13 +5,14 @@
 import type { BackupLocation } from '#api/backups.ts';
 import { withDefaultLocation } from '#api/default-location.ts';
 import { parseManifest } from '#api/schema/parse.ts';
-import { type KubeObject, stringAt } from '#kube/object.ts';
+import { type KubeObject, stringAt, type ObjectMeta } from '#kube/object.ts';
 import { fingerprintsIn } from '#protocol/auth/key-fingerprint.ts';
 import { keySecretOf } from './encryption-key.ts';
 import type { BackupJobState } from './job-state.ts';
 import { planSnapshot, type SnapshotPlan } from './plan.ts';
 import type { JobInput, ObservedSnapshot } from './step.ts';
 import { clusterNameOf, nextTask, type SnapshotTask } from './task.ts';
+import { backupClaimOf } from './volume.ts';
 
 /** The backup job of one task of a Snapshot, which may not exist yet. */
 export interface SnapshotJob {
@@ -34,6 +35,8 @@ export interface SnapshotPlatform {
   whyUnavailable?(cluster: string): string;
   /** Resolves to the key file in an encryption Secret; '' if either is missing. */
   readKeyFile(namespace: string, secret: string): Promise<string>;
+  /** Resolves to null if the claim does not exist. */
+  readClaim?(namespace: string, name: string): Promise<ObjectMeta | null>;
   observeJob(snapshot: KubeObject, task: SnapshotTask): Promise<SnapshotJob>;
   /** Deletes the Snapshot's jobs, except that of the task `kept`. */
   deleteJobs(snapshot: KubeObject, kept: SnapshotTask | null): Promise<void>;
@@ -57,7 +60,10 @@ export async function reconcileSnapshot(
   const job = task === null ? null : await platform.observeJob(object, task);
   const { namespace = '' } = object.metadata;
   const secret = snapshot.ok ? keySecretOf(snapshot.value) : '';
+  const claim = snapshot.ok ? backupClaimOf(snapshot.value) : '';
   const observed = {
+    ...(claim !== '' &&
+      platform.readClaim && { claim: await platform.readClaim(namespace, claim) }),
     ...(secret !== '' && { keys: fingerprintsIn(await platform.readKeyFile(namespace, secret)) }),
     ...observe(platform, object, snapshot, job?.state ?? ABSENT),
   };

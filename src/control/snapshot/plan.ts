@@ -18,6 +18,7 @@ import { COMPLETE } from './step.ts';
 import type { Intent, ObservedSnapshot, JobInput, Step } from './step.ts';
 import { clusterNameOf, isOfTieredCluster, nextTask, podSettingsOf } from './task.ts';
 import { verify } from './verify.ts';
+import { withVolumeCheck } from './volume.ts';
 
 export interface SnapshotPlan {
   /** True if the object must not disappear before its backup is deleted; null if that is unknown. */
@@ -39,7 +40,9 @@ export function planSnapshot(observed: ObservedSnapshot, now: string): SnapshotP
   if (!snapshot.ok) return unreadable(observed, now);
   const { spec, status: before, metadata } = snapshot.value;
   const next = nextStep(observed, snapshot.value, now);
-  const step = observed.keys ? withKeyCheck(next, snapshot.value, observed.keys) : next;
+  const keyed = observed.keys ? withKeyCheck(next, snapshot.value, observed.keys) : next;
+  const step =
+    observed.claim === undefined ? keyed : withVolumeCheck(keyed, snapshot.value, observed.claim);
   const fields: Partial<SnapshotStatus> = { ...before, ...step.fields };
   const isComplete = fields.completedAt !== undefined;
   const intents: readonly Intent[] = [
@@ -159,6 +162,7 @@ const EVENT_REASONS: ReadonlySet<string> = new Set([
   'NoProgress',
   'RemovalFailed',
   'KeyMissing',
+  'VolumeMissing',
   'Whole',
   'NotWhole',
   'Unreadable',

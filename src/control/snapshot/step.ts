@@ -9,6 +9,7 @@ import type { Parsed } from '#api/schema/parse.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
 import type { BackupJobState } from './job-state.ts';
 import type { BackupJobRequest } from '#control/resources/backup-job.ts';
+import type { ObjectMeta } from '#kube/object.ts';
 
 export interface ObservedSnapshot {
   readonly generation: number;
@@ -22,6 +23,8 @@ export interface ObservedSnapshot {
   readonly unavailable?: string;
   /** The fingerprints of the keys in the Secret of a complete, encrypted backup; otherwise absent. */
   readonly keys?: readonly string[];
+  /** The claim that has a complete backup; null if it is missing, and absent if there is none to check. */
+  readonly claim?: ObjectMeta | null;
   /** The state of the backup job for the task that `nextTask` returns. */
   readonly backupJob: BackupJobState;
   /** Why the API server rejected the job's objects; '' if it accepted them or none were sent. */

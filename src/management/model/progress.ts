@@ -27,6 +27,7 @@ export function backupProgress(snapshot: KubeObject): Progress {
       };
     case 'ClusterNotFound':
     case 'KeyMissing':
+    case 'VolumeMissing':
     case 'Refused':
       return { state: 'stuck', text: ready.message };
     case 'Complete':

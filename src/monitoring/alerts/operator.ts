@@ -39,7 +39,7 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
       'max by (cluster, namespace, memorycluster) (holdfast_operator_memorycluster_backup_healthy) == 0',
     summary: 'Backups of {{ $labels.namespace }}/{{ $labels.memorycluster }} are failing',
     description:
-      'The last automatic snapshot failed, is blocked, did not pass verification or is overdue, or a backup needs a missing encryption key. The cluster is serving, but its newest good backup is getting older. Check the BackupHealthy condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}',
+      'The last automatic snapshot failed, is blocked, did not pass verification or is overdue, or a backup has lost its encryption key or its claim. The cluster is serving, but its newest good backup is getting older. Check the BackupHealthy condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}',
     runbook: {
       meaning:
         'If the cluster were lost now, you would have to restore an older backup. `holdfast_operator_memorycluster_backup_timestamp_seconds` shows the time of that backup.',

@@ -131,7 +131,7 @@ export const METRICS = {
   },
   memorycluster_backup_healthy: {
     type: 'gauge',
-    help: '1 if automatic snapshots succeed; 0 if they fail or a backup needs a missing key. Otherwise absent if they are disabled or none is due yet.',
+    help: '1 if automatic snapshots succeed; 0 if they fail or a backup has lost its key or claim. Otherwise absent if they are disabled or none is due yet.',
     unit: '',
     labels: ['namespace', 'memorycluster'],
   },

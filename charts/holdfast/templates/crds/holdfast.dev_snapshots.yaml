@@ -852,6 +852,10 @@ spec:
                   type: string
                   maxLength: 64
                   format: date-time
+                claimUid:
+                  description: The UID of the claim that has the backup, if it is on a volume.
+                  type: string
+                  maxLength: 63
                 verifiedAt:
                   description: The time of the last successful verification.
                   type: string

@@ -35,6 +35,12 @@ beforeEach(async () => {
   env = { ...envWithClient(client), caches: emptyCaches() };
   const observed = serving({ spec: { backups: { volumeClaim: { name: 'backups' } } } });
   controller = new SnapshotController(env, observed.operator);
+  for (const name of ['backups', 'far-away'])
+    server.put('/api/v1/namespaces/app/persistentvolumeclaims', {
+      apiVersion: 'v1',
+      kind: 'PersistentVolumeClaim',
+      metadata: { name },
+    });
   put('MemoryCluster', { ...observed.object, status: plan(observed, NOW).status });
   const context = viewCluster(observed, NOW)?.context;
   if (context === undefined) throw new Error('the spec cannot be read');
@@ -198,8 +204,10 @@ test("the job's progress is reported, and its objects are deleted after the resu
     expect(at(kind, BACKUP_JOB)).toBeUndefined();
   }
   const { length } = server.requests;
-  expect(await reconcile()).toBeNull();
-  expect(server.requests).toHaveLength(length);
+  expect(await reconcile()).toBe(60_000);
+  expect(server.requests.slice(length)).toMatchObject([
+    { method: 'GET', path: '/api/v1/namespaces/app/persistentvolumeclaims/backups' },
+  ]);
 });
 
 test('a report that is too long for the termination message is read from the log', async () => {

@@ -3,7 +3,7 @@ import type { BackupLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import { backupJobName, FINALIZERS } from '#api/names.ts';
 import { isRefusal } from '#kube/errors.ts';
-import type { KubeObject } from '#kube/object.ts';
+import type { KubeObject, ObjectMeta } from '#kube/object.ts';
 import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { needsOtherPod } from '#operator/controllers/backup-job/job-state.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
@@ -72,6 +72,12 @@ export class SnapshotController implements SnapshotPlatform {
     const { secrets } = this.#env;
     const secret = await secrets.read(namespace, name, REFERENCED_SECRET_MS, REFERENCED_SECRET_MS);
     return secretText(secret, ENCRYPTION_KEY);
+  }
+
+  async readClaim(namespace: string, name: string): Promise<ObjectMeta | null> {
+    return (
+      (await this.#env.client.find('PersistentVolumeClaim', namespace, name))?.metadata ?? null
+    );
   }
 
   async observeJob(object: KubeObject, task: SnapshotTask): Promise<SnapshotJob> {

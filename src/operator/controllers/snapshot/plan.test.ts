@@ -451,3 +451,23 @@ test.for([
     }
   },
 );
+
+test('a backup is ready only on its own claim, or on a new one after a verification', () => {
+  const result = { type: 'backup', object: OBJECT, manifest: MANIFEST } as const;
+  const begun = planSnapshot(observed(), NOW).status;
+  const done = planSnapshot(observed({ status: begun, backupJob: { state: 'done', result } }), NOW);
+  const first = { name: 'backups', uid: 'first', creationTimestamp: NOW };
+  const { status } = planSnapshot({ ...observed({ status: done.status }), claim: first }, NOW);
+  const ready = (claim: typeof first | null, more = {}) =>
+    condition(
+      planSnapshot({ ...observed({ status: { ...status, ...more } }), claim }, LATER),
+      'Ready',
+    );
+  const [second, deleted] = [
+    { ...first, uid: 'second' },
+    { ...first, deletionTimestamp: NOW },
+  ];
+  expect(ready(first)).toContain('Complete');
+  for (const claim of [null, deleted, second]) expect(ready(claim)).toContain('VolumeMissing');
+  expect(ready(second, { verifiedAt: LATER })).toContain('Complete');
+});

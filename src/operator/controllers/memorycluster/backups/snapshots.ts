@@ -83,7 +83,7 @@ function verification(view: ClusterView, now: string): readonly Action[] {
   const { snapshotVerifyDays: days } = view.context.spec;
   const { originals } = automatic(view);
   const newest = originals.find(({ phase }) => phase === 'available');
-  if (days === 0 || newest === undefined || newest.verify || lacksKey(newest)) return [];
+  if (days === 0 || newest === undefined || newest.verify || isUnreadable(newest)) return [];
   const isRecent = originals.some(
     ({ verifiedAt }) => Date.parse(now) - Date.parse(verifiedAt) <= days * DAY_MS,
   );
@@ -138,12 +138,12 @@ function automatic({ observed, clusterId }: ClusterView): {
 
 function isGood(one: SnapshotSummary): boolean {
   return (
-    one.phase === 'available' && !lacksKey(one) && !UNVERIFIED.includes(one.verification.reason)
+    one.phase === 'available' && !isUnreadable(one) && !UNVERIFIED.includes(one.verification.reason)
   );
 }
 
-function lacksKey({ reason }: { readonly reason: string }): boolean {
-  return reason === 'KeyMissing';
+function isUnreadable({ reason }: { readonly reason: string }): boolean {
+  return reason === 'KeyMissing' || reason === 'VolumeMissing';
 }
 
 function expired(
@@ -153,7 +153,7 @@ function expired(
 ): readonly SnapshotSummary[] {
   // A backup that failed verification may still be intact, for example if the store did not respond.
   const complete = own.filter(({ phase }) => phase === 'available');
-  const kept = [complete.find(isGood), complete.find((one) => !lacksKey(one)), complete[0]];
+  const kept = [complete.find(isGood), complete.find((one) => !isUnreadable(one)), complete[0]];
   return own.filter((one) => {
     const isOver = one.phase === 'available' || one.phase === 'failed';
     const ageMs = Date.parse(now) - Date.parse(one.createdAt);
@@ -196,21 +196,28 @@ type Health = Omit<
 export function backupHealth(view: ClusterView, now: string): Health {
   const health = scheduleHealth(view, now);
   // A lost key can be reported for weeks, and must not hide that new backups fail.
-  const message = health.status === 'False' ? '' : missingKeyMessage(view);
-  return message === '' ? health : { status: 'False', reason: 'KeyMissing', message };
+  return health.status === 'False' ? health : (unreadableBackups(view) ?? health);
 }
 
-/** Covers manual Snapshots and the log archive too, so that one alert reports every backup that needs a key. */
-function missingKeyMessage({ observed }: ClusterView): string {
+/** Covers manual Snapshots and the log archive too, so that one alert reports every backup that cannot be read. */
+function unreadableBackups({ observed }: ClusterView): Health | null {
   const [first, ...others] = observed.snapshots
-    .filter(lacksKey)
+    .filter(isUnreadable)
     .toSorted((one, other) => one.name.localeCompare(other.name));
-  if (first !== undefined)
-    return `${first.name}${others.length > 0 ? ` and ${others.length} more` : ''}: ${first.message}`;
-  return (
-    observed.previous?.conditions.find((one) => one.type === 'ArchiveHealthy' && lacksKey(one))
-      ?.message ?? ''
+  if (first !== undefined) {
+    const message = `${first.name}${others.length > 0 ? ` and ${others.length} more` : ''}: ${first.message}`;
+    return {
+      status: 'False',
+      reason: first.reason === 'KeyMissing' ? 'KeyMissing' : 'VolumeMissing',
+      message,
+    };
+  }
+  const archive = observed.previous?.conditions.find(
+    (one) => one.type === 'ArchiveHealthy' && isUnreadable(one),
   );
+  return archive === undefined
+    ? null
+    : { status: 'False', reason: 'KeyMissing', message: archive.message };
 }
 
 function scheduleHealth(view: ClusterView, now: string): Health {
