@@ -1,4 +1,5 @@
 /** Lists the shards and members of a local cluster: those that its manifest requests, and those that exist. */
+import type { Evidence, MemberEvidence } from '#control/safety/gate.ts';
 import type { MemberStatus } from '#protocol/admin/wire.ts';
 import { type Member, memberCounts, shardMembers, withLeaving } from '#control/topology/members.ts';
 import {
@@ -6,11 +7,10 @@ import {
   type ObservedShape,
   type ShardsDecision,
 } from '#control/topology/shard-count.ts';
+import type { SeenMember } from '#control/topology/shard.ts';
 import type { ClusterDefinition } from './definition.ts';
 import type { ClusterFiles } from './files.ts';
 import { existingMembers, readShardRecords, wasFormed } from './records.ts';
-import type { Evidence, MemberEvidence } from '#control/safety/gate.ts';
-import type { SeenMember } from '#control/topology/shard.ts';
 
 export interface MemberList extends ShardsDecision {
   /** Includes members that are being removed. */

@@ -8,6 +8,8 @@ import { NodeClientError } from '#clients/admin/errors.ts';
 import type { PeerHint, Settings, TokenTrust } from '#protocol/admin/wire.ts';
 import { unreachable } from '#base/invariant.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
+import { departedMembers } from '#control/safety/departed.ts';
+import { type Evidence, whyUnsafe } from '#control/safety/gate.ts';
 import { effectiveParameters } from '#protocol/config/parameters.ts';
 import {
   bootstrapActions,
@@ -46,8 +48,6 @@ import { markShard, readRecord } from './records.ts';
 import { describeLoss, Recovery } from './recovery.ts';
 import { Resharding, type ReshardingEvent } from './resharding.ts';
 import type { LiveState } from './state.ts';
-import { departedMembers } from '#control/safety/departed.ts';
-import { type Evidence, whyUnsafe } from '#control/safety/gate.ts';
 
 export interface ReconciledMember {
   readonly member: LocalMember;

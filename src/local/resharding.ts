@@ -3,6 +3,7 @@ import type { NodeClient } from '#clients/admin/client.ts';
 import { NodeClientError } from '#clients/admin/errors.ts';
 import { surveySlots } from '#clients/admin/slot-survey.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
+import { type Evidence, whyUnsafe } from '#control/safety/gate.ts';
 import { sendAction } from '#control/shards/send.ts';
 import { planResharding } from '#control/topology/resharding.ts';
 import type { ShardView } from '#control/topology/shard.ts';
@@ -11,7 +12,6 @@ import type { Archiving } from './backups/archiving.ts';
 import type { ClusterFiles } from './files.ts';
 import { markShard } from './records.ts';
 import type { LiveState } from './state.ts';
-import { type Evidence, whyUnsafe } from '#control/safety/gate.ts';
 
 export type ReshardingEvent =
   /** The number of slots that still have to migrate; 0 when resharding is complete. */

@@ -2,9 +2,9 @@
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { KubeConfig } from '@kubernetes/client-node';
-import { install } from './platform/platform.ts';
 import { plantPatches } from '../sim/plant.ts';
 import { MUTANTS } from './mutants.ts';
+import { install } from './platform/platform.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,

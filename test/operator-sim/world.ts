@@ -5,13 +5,13 @@ import { DeadlineError } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { HoldfastOperator } from '#operator/controllers/holdfast-operator.ts';
 import { Metrics } from '#operator/runtime/metrics.ts';
+import { WorkQueue } from '#operator/runtime/workqueue.ts';
 import { Kubelet } from './database/kubelet.ts';
 import { ApiServer } from './kubernetes/api-server.ts';
 import { runControllers } from './kubernetes/controllers.ts';
 import { addNodes } from './kubernetes/pods.ts';
 import { Store } from './kubernetes/store.ts';
 import { chance, platform, runTimers } from './platform/platform.ts';
-import { WorkQueue } from '#operator/runtime/workqueue.ts';
 
 export const CLUSTER = 'shop';
 export const IMAGE = 'holdfast:1';

@@ -9,8 +9,8 @@ import { FOLLOWING } from './following.ts';
 import { TLS_READY } from './tls.ts';
 import { EXTERNAL_READY } from './external.ts';
 import { GROUP_REFUSALS, PARAMETER_GROUP_SYNCED } from './groups.ts';
-import { TOKEN_LOGIN_READY } from './token-login.ts';
 import { RESTARTABLE } from './restartable.ts';
+import { TOKEN_LOGIN_READY } from './token-login.ts';
 
 /** The meaning of a reason, with a remedy if the user can act on it. Both are Markdown. */
 export type ReasonInfo = string | readonly [meaning: string, remedy: string];

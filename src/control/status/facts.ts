@@ -2,6 +2,8 @@
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
+import { countSlots } from '#control/topology/balance.ts';
 import { unownedSlots, ownersOf } from '#control/topology/resharding.ts';
 import type { ObservedAcl } from '#control/topology/settings.ts';
 import type { ShardView } from '#control/topology/shard.ts';
@@ -9,8 +11,6 @@ import type { PlannedShard } from '#control/topology/shards.ts';
 import type { SlotRange } from '#control/topology/slots.ts';
 import type { Settings } from '#protocol/admin/wire.ts';
 import { findNamed } from './find-named.ts';
-import { countSlots } from '#control/topology/balance.ts';
-import { SLOT_COUNT } from '#base/slot.ts';
 
 export type ClusterIntent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
 

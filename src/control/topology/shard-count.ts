@@ -2,15 +2,15 @@
  * Decides whether a cluster can change to the requested number of shards. A change that has started continues. A new
  * one waits until the members can migrate slots and the data fits. The functions are pure.
  */
+import { truncatedList } from '#api/truncated-list.ts';
+import { parseSlotRange } from '#base/slot.ts';
+import { countSlots } from './balance.ts';
 import { whyTooFew } from './capacity.ts';
+import { FOLLOWING_PAUSE } from './following/inputs.ts';
 import type { Member, Shape } from './members.ts';
 import { whyCannotMigrate } from './resharding.ts';
 import { primaryOf, type SeenMember, reportsEmptyVolume } from './shard.ts';
 import { type PlannedShard, planShards, type ShardRecords } from './shards.ts';
-import { truncatedList } from '#api/truncated-list.ts';
-import { countSlots } from './balance.ts';
-import { parseSlotRange } from '#base/slot.ts';
-import { FOLLOWING_PAUSE } from './following/inputs.ts';
 
 export interface ShardsDecision {
   readonly shards: readonly PlannedShard[];

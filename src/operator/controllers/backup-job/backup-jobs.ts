@@ -36,9 +36,9 @@ import {
 import { isRefusedTarget } from '#control/snapshot/job-state.ts';
 import type { ObservedBackupJob, Repair, StopPod } from './job-state.ts';
 import type { Result } from '#control/snapshot/job-state.ts';
+import { REFERENCED_SECRET_MS } from '#operator/controllers/secrets.ts';
 import { whyLost } from './lost-pod.ts';
 import { NO_PROGRESS_MS, ProgressTracker, STOP_AFTER_MS } from './progress-tracker.ts';
-import { REFERENCED_SECRET_MS } from '#operator/controllers/secrets.ts';
 
 /** Longer than the Job waits between two attempts. */
 const BACKOFF_MS = 120_000;

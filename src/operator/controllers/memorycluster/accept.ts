@@ -39,12 +39,12 @@ import { decideParameters } from './parameters.ts';
 import { whyStillStandalone } from './resharding/cluster-mode.ts';
 import { decideShards } from './resharding/shard-count.ts';
 import { containerOf, keptEngineVersion } from './rollout/engine-version.ts';
+import { decideImage, type ImageDecision } from './rollout/image.ts';
 import { zoneSpreadOf } from './scheduling/live-spread.ts';
 import { adoptionProblem } from './storage/adoption.ts';
+import { claimsOf, clusterIdOf } from './storage/claims.ts';
 import { evaluateTiering, imageRefusals, whyCapacityForbids } from './storage/tiering.ts';
 import { classOf, isReplaceable, largestSize, mayHoldData } from './storage/unbound-claims.ts';
-import { claimsOf, clusterIdOf } from './storage/claims.ts';
-import { decideImage, type ImageDecision } from './rollout/image.ts';
 
 export type AcceptedReason = ReasonOf<typeof CLUSTER_CONDITIONS, 'Accepted'>;
 

@@ -1,6 +1,7 @@
 /** Tests that an object that the API server rejects blocks only the actions that depend on it. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { KubeClient } from '#kube/client.ts';
+import { type KindName, pathOf } from '#kube/kinds.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { FakeApiServer } from '#kube/testing/fake-api-server.ts';
 import { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
@@ -24,7 +25,6 @@ import {
   withMember,
   withPlaceholders,
 } from './testing/observations.ts';
-import { type KindName, pathOf } from '#kube/kinds.ts';
 
 let server: FakeApiServer;
 let client: KubeClient;

@@ -12,8 +12,8 @@ import type { PlaceholderInputs, PodResources } from './scheduling/placeholder-p
 import type { ReplicatorRequest } from '#control/resources/replicator.ts';
 import type { Owner } from '#control/topology/balance.ts';
 import type { PutPeers, RetireShard, ShardAction } from '#control/shards/actions.ts';
-import type { CaName, SignerStep } from './observed.ts';
 import type { EventInput } from '#control/status/event.ts';
+import type { CaName, SignerStep } from './observed.ts';
 
 /** One write to a CA's Secret; see security/ca-rotation.ts. */
 export interface RotationStep {

@@ -5,6 +5,7 @@
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { claimGeneration, claimName } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import { stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ClusterContext } from '#control/resources/manifest.ts';
@@ -17,6 +18,8 @@ import {
   tieredStorageBytes,
 } from '#control/resources/memory.ts';
 import type { MemoryPlan } from '#control/resources/memory.ts';
+import { departedMembers } from '#control/safety/departed.ts';
+import { type Evidence, whyUnsafe } from '#control/safety/gate.ts';
 import { followingPause } from '#control/topology/following/inputs.ts';
 import type { Member } from '#control/topology/members.ts';
 import { planResharding } from '#control/topology/resharding.ts';
@@ -35,14 +38,11 @@ import { whyUnreachableByClients } from './membership/addresses.ts';
 import { memberListOf } from './membership/member-list.ts';
 import { placeMembers } from './membership/placement.ts';
 import type { ObservedMember, Observed } from './observed.ts';
+import { knownClusterId } from './records/records.ts';
 import { storedAssignment } from './resharding/slot-assignment.ts';
+import { evidenceOf } from './safety/evidence.ts';
 import { viewShards } from './shard-views.ts';
 import { allClaimsOf, clusterIdOf, isRetired, isTerminating } from './storage/claims.ts';
-import { knownClusterId } from './records/records.ts';
-import { departedMembers } from '#control/safety/departed.ts';
-import { type Evidence, whyUnsafe } from '#control/safety/gate.ts';
-import { evidenceOf } from './safety/evidence.ts';
-import { truncatedList } from '#api/truncated-list.ts';
 
 export interface ClusterView extends SlotOwnership {
   readonly observed: Observed;

@@ -14,23 +14,23 @@ import type { CommandResult, Outcome } from './act.ts';
 import { CompanionObjects } from './companions/objects.ts';
 import { ArchiverObserver } from './archive/archiver-observer.ts';
 import { commandEvents, type CommandsRun, withCommands } from '#control/shards/commands.ts';
+import { isRefusal } from '#kube/errors.ts';
+import { withoutEventsOf } from './actions.ts';
 import { FollowingObserver } from './following/observer.ts';
 import { MemberPool } from './membership/member-pool.ts';
 import { NodeReader } from './membership/nodes.ts';
 import { observe } from './observe.ts';
 import type { Observed, OperatorConfig } from './observed.ts';
 import { plan } from './plan.ts';
+import { Inventory } from './records/inventory.ts';
 import { Fleet } from './rollout/fleet.ts';
+import { refusedActions, currentClaims } from './safety/confirm.ts';
 import { PlaceholderStore } from './scheduling/placeholder-store.ts';
 import { CertificateStore } from './security/certificates.ts';
 import { TokenKeyReader } from './security/token-keys.ts';
 import { ApplyErrorTracker } from './status/apply-errors.ts';
 import { ClusterGauges } from './status/gauges.ts';
 import { PodFailureFinder } from './status/pod-failures.ts';
-import { Inventory } from './records/inventory.ts';
-import { refusedActions, currentClaims } from './safety/confirm.ts';
-import { withoutEventsOf } from './actions.ts';
-import { isRefusal } from '#kube/errors.ts';
 
 /** Maximum rounds in one reconcile. Each round advances a new cluster by one step without waiting for the caches. */
 const ROUNDS = 4;

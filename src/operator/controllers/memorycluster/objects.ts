@@ -21,6 +21,7 @@ import { disruptionBudget, networkPolicy, serviceAccount } from '#control/resour
 import { caConfigMap, connectionSecret } from '#control/resources/secrets.ts';
 import { services } from '#control/resources/services.ts';
 import type { Member } from '#control/topology/members.ts';
+import { editsTemplate } from '#kube/cache.ts';
 import type { Action, ObjectReference } from './actions.ts';
 import { capacityOf, claimOf } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
@@ -28,13 +29,8 @@ import { withExternalEndpoint } from './external/actions.ts';
 import { memberServiceActions } from './membership/addresses.ts';
 import { votersToProtect } from './membership/membership.ts';
 import { memberZoneSpread } from './membership/placement.ts';
+import { claimNotes } from './records/claim-notes.ts';
 import { leftovers } from './resharding/migration.ts';
-import {
-  isReplaceable,
-  largestSize,
-  needsRecreation,
-  withAllowedChanges,
-} from './storage/unbound-claims.ts';
 import {
   allClaimsOf,
   claimsOf,
@@ -43,8 +39,12 @@ import {
   templateClaim,
   keepsClaims,
 } from './storage/claims.ts';
-import { claimNotes } from './records/claim-notes.ts';
-import { editsTemplate } from '#kube/cache.ts';
+import {
+  isReplaceable,
+  largestSize,
+  needsRecreation,
+  withAllowedChanges,
+} from './storage/unbound-claims.ts';
 
 /**
  * Returns the actions for all objects except certificates and rollout updates.

@@ -13,6 +13,7 @@ import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { REFERENCED_SECRET_MS, secretBytes, secretText } from '#operator/controllers/secrets.ts';
 import { ENCRYPTION_KEY, encryptionKeyProblem } from '#control/resources/encryption-key.ts';
 import type { ObservedNode } from '#control/topology/eligible-nodes.ts';
+import { fingerprintsIn } from '#protocol/auth/key-fingerprint.ts';
 import type { ArchiverObserver } from './archive/archiver-observer.ts';
 import { observeRestore } from './backups/observe-restore.ts';
 import { observeSnapshots } from './backups/observe-snapshots.ts';
@@ -32,6 +33,8 @@ import type {
   OperatorConfig,
   ObservedPod,
 } from './observed.ts';
+import type { Inventory } from './records/inventory.ts';
+import { recordsOf } from './records/records.ts';
 import type { PlaceholderStore } from './scheduling/placeholder-store.ts';
 import { memberResources } from './scheduling/pod-resources.ts';
 import type { CertificateStore } from './security/certificates.ts';
@@ -43,9 +46,6 @@ import type { TokenKeyReader } from './security/token-keys.ts';
 import { areNodesOutdated, outagesOf, silentPods } from './status/outages.ts';
 import { claimsOf, SETTLED_MS } from './status/pod-failures.ts';
 import type { PodFailureFinder } from './status/pod-failures.ts';
-import type { Inventory } from './records/inventory.ts';
-import { recordsOf } from './records/records.ts';
-import { fingerprintsIn } from '#protocol/auth/key-fingerprint.ts';
 
 export interface ObserveTools {
   readonly env: ControllerEnv;

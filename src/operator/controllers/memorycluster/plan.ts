@@ -5,6 +5,7 @@
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { ConditionValue } from '#api/schema/blocks.ts';
+import { truncatedList } from '#api/truncated-list.ts';
 import type { ClusterContext } from '#control/resources/manifest.ts';
 import type { EventInput } from '#control/status/event.ts';
 import { failoverActions } from '#control/shards/commands.ts';
@@ -31,6 +32,7 @@ import type { UpgradeState } from './rollout/fleet.ts';
 import { planOperations } from './rollout/requested-operations.ts';
 import { planRollout, roleActions } from './rollout/rollout.ts';
 import { planUpgrade, upgradeStateOf } from './rollout/upgrade.ts';
+import { refusalOf } from './safety/steps.ts';
 import { planRotation, rotationEvents } from './security/ca-rotation.ts';
 import { certificateActions } from './security/certificate-plan.ts';
 import { factsOf, spreadOf } from './status/conditions.ts';
@@ -39,8 +41,6 @@ import { report, reportUnreadable } from './status/report.ts';
 import { planDeletion } from './storage/deletion.ts';
 import { goneVolumes, replacementOf, goneVolumeEvent } from './storage/lost-volumes.ts';
 import { planVolumes } from './storage/undersized-volumes.ts';
-import { refusalOf } from './safety/steps.ts';
-import { truncatedList } from '#api/truncated-list.ts';
 
 export interface Plan {
   /** Sorted by phase; see {@link phaseOf}. */

@@ -15,6 +15,7 @@ import {
 import type { Member } from '#control/topology/members.ts';
 import { planShards } from '#control/topology/shards.ts';
 import type { PlannedShard, ShardRecords } from '#control/topology/shards.ts';
+import { knownClusterId } from '#operator/controllers/memorycluster/records/records.ts';
 import {
   claimsOf,
   clusterIdOf,
@@ -22,7 +23,6 @@ import {
   memberOf,
 } from '#operator/controllers/memorycluster/storage/claims.ts';
 import { mayHoldData } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
-import { knownClusterId } from '#operator/controllers/memorycluster/records/records.ts';
 
 type Known = Pick<
   Observed,

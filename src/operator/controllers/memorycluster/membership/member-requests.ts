@@ -14,12 +14,12 @@ import { bootstrapActions, settingsAction } from '#control/shards/actions.ts';
 import { appliedRevision } from '#control/status/facts.ts';
 import type { Member } from '#control/topology/members.ts';
 import { settingsFor } from '#control/topology/settings.ts';
-import { clientHostOf } from './addresses.ts';
 import {
   claimsOf,
   isMarkedEmpty,
   memberOf,
 } from '#operator/controllers/memorycluster/storage/claims.ts';
+import { clientHostOf } from './addresses.ts';
 
 export function formationActions(view: ClusterView): readonly Action[] {
   if (view.clusterId === '') return [];

@@ -4,12 +4,12 @@
  */
 import { ANNOTATIONS } from '#api/names.ts';
 import { withoutEmpty } from '#control/resources/manifest.ts';
+import { whyUnsafe } from '#control/safety/gate.ts';
 import type { Member } from '#control/topology/members.ts';
 import { reportsEmptyVolume } from '#control/topology/shard.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { isMarkedEmpty, listedIn } from '#operator/controllers/memorycluster/storage/claims.ts';
-import { whyUnsafe } from '#control/safety/gate.ts';
 import { notedRemovals } from './records.ts';
 
 /** @param claim the member's newest claim, if it exists yet */

@@ -2,12 +2,12 @@
  * Chooses the image of the members. Removing `spec.image` keeps the image that the members run, because an older one
  * may be unable to read their data. An image on which no member has started is not kept. Pure.
  */
-import { type KubeObject, stringAt } from '#kube/object.ts';
-import { ANNOTATIONS } from '#api/names.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { ANNOTATIONS } from '#api/names.ts';
+import { editsTemplate } from '#kube/cache.ts';
+import { type KubeObject, stringAt } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { containerOf } from './engine-version.ts';
-import { editsTemplate } from '#kube/cache.ts';
 
 export interface ImageDecision {
   readonly image: string;

@@ -9,6 +9,7 @@
  * other change.
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { ANNOTATIONS } from '#api/names.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import { type KubeObject, stringAt } from '#kube/object.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
@@ -19,7 +20,6 @@ import type { EndedCommand, GivenCommand } from '#control/shards/commands.ts';
 import { canSpare } from '#operator/controllers/memorycluster/membership/removable.ts';
 import { wantedClaim, liveSet } from '#operator/controllers/memorycluster/objects.ts';
 import type { Member } from '#control/topology/members.ts';
-import { ANNOTATIONS } from '#api/names.ts';
 
 type RequestedOperation = NonNullable<MemoryClusterStatus['runningCommands']>[number];
 

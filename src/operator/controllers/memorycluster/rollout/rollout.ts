@@ -2,6 +2,8 @@
  * Plans rolling restarts: which member restarts next, for a new pod template or on request. Also updates the role
  * labels of pods. Pure.
  */
+import type { Manifest } from '#control/resources/manifest.ts';
+import { whyUnsafe } from '#control/safety/gate.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
@@ -23,12 +25,10 @@ import { switchoverAction } from '#control/shards/actions.ts';
 import type { Member } from '#control/topology/members.ts';
 import { nextRolloutStep } from '#control/topology/rollout.ts';
 import type { RolloutMember } from '#control/topology/rollout.ts';
+import { restartStep } from '#operator/controllers/memorycluster/safety/steps.ts';
 import { areSlotsMigrating, isStuck, strandedShards } from './exclusion.ts';
 import { cannotWait, holdsChangesBack } from './maintenance.ts';
 import type { RolloutPlan, SchedulingPlan } from './rollout-plan.ts';
-import { whyUnsafe } from '#control/safety/gate.ts';
-import { restartStep } from '#operator/controllers/memorycluster/safety/steps.ts';
-import type { Manifest } from '#control/resources/manifest.ts';
 
 type Turn = Pick<RolloutPlan, 'actions' | 'events' | 'waitingFor'>;
 

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import type { PlaceholderRequest } from '#operator/controllers/memorycluster/actions.ts';
 import type { ObservedPod, PodRefusal } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
+import { claimsOf } from '#operator/controllers/memorycluster/storage/claims.ts';
 import { sizeOf } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
 import {
   changed,
@@ -19,7 +20,6 @@ import {
   SimulatedCluster,
   unschedulable,
 } from '#operator/controllers/memorycluster/testing/reconciles.ts';
-import { claimsOf } from '#operator/controllers/memorycluster/storage/claims.ts';
 
 const LARGER = { resources: { limits: { memory: '32Gi' } }, storage: { size: '55Gi' } };
 const ROLLED = [`restart-pod ${REPLICA}-0`, `switchover ${PRIMARY}`, `restart-pod ${PRIMARY}-0`];

@@ -11,9 +11,9 @@ import { listAt } from '#kube/object.ts';
 import type { PlaceholderRequest } from '#operator/controllers/memorycluster/actions.ts';
 import type { PodRefusal } from '#operator/controllers/memorycluster/observed.ts';
 import type { ClusterContext, Manifest } from '#control/resources/manifest.ts';
+import { matchesSelector } from '#kube/label-selector.ts';
 import { placeholderPod } from './placeholder-pod.ts';
 import { fitsQuotaAfter, withMinimums } from './pod-resources.ts';
-import { matchesSelector } from '#kube/label-selector.ts';
 
 export const RETRY_MS = 10_000;
 /** Part of the API server's message if RBAC denies the request, which says nothing about the member's pod. */

@@ -5,8 +5,8 @@
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import { claimsOf, clusterIdOf } from './claims.ts';
 import { knownClusterId } from '#operator/controllers/memorycluster/records/records.ts';
+import { claimsOf, clusterIdOf } from './claims.ts';
 
 /** Returns why `storage.adoptClusterId` is rejected, or null if it is acceptable. */
 export function adoptionProblem(

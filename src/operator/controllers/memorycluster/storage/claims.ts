@@ -1,10 +1,10 @@
 /** Reads the names, labels and annotations of the members' claims. Pure. */
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { ANNOTATIONS, LABELS } from '#api/names.ts';
 import { parseMemberName } from '#control/topology/members.ts';
 import { itemNamed, type KubeObject, stringAt } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { mayHoldData } from './unbound-claims.ts';
-import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 
 /** Returns the unretired claims that are labeled with the cluster's name, whichever cluster ID they have. */
 export function claimsOf(observed: Pick<Observed, 'live'>): readonly KubeObject[] {

@@ -9,6 +9,7 @@ import { hasLocation } from '#api/backups.ts';
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import { FINALIZERS } from '#api/names.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
+import { ownedBy } from '#kube/apply.ts';
 import { fieldAt, stringAt, type KubeObject } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import { deletionWait, isWaiting } from '#operator/controllers/memorycluster/archive/waits.ts';
@@ -17,7 +18,6 @@ import { snapshotOf } from '#operator/controllers/memorycluster/backups/snapshot
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { Observed, SnapshotSummary } from '#operator/controllers/memorycluster/observed.ts';
 import { allClaimsOf, clusterIdOf } from './claims.ts';
-import { ownedBy } from '#kube/apply.ts';
 
 type Intent = ConditionIntent<typeof CLUSTER_CONDITIONS>;
 

@@ -12,8 +12,8 @@ import {
   running,
   withChangedClaims,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
-import { whyPending } from './unbound-claims.ts';
 import { claimsOf } from './claims.ts';
+import { whyPending } from './unbound-claims.ts';
 
 const CLAIMS = ['shop-0001-001-1', 'shop-0001-002-1', 'shop-0001-l01-1'];
 const FAST = { storageClassName: 'fast' };
