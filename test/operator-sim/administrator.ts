@@ -6,7 +6,7 @@ import { FOLLOWED } from './database/shard.ts';
 import { CLASSES, conditionOf } from './kubernetes/pods.ts';
 import { isDeleted, merged } from './kubernetes/store.ts';
 import { chance, pick, randomHex } from './platform/platform.ts';
-import { KEY_SECRET, lacksKey } from './truth.ts';
+import { KEY_SECRET, lacksKey, isServed, shardsWithData } from './truth.ts';
 import { CLUSTER, type World, IMAGE } from './world.ts';
 
 const BACKUPS = { s3: { bucket: 'backups' } };
@@ -97,6 +97,10 @@ export class Administrator {
     // Only the status has the image that ran before a mistyped one, and a guess could downgrade the members.
     if (reason === 'ImageUnavailable' && this.#hasLostStatus)
       this.good = { image: IMAGE, ...this.good };
+    // A standby keeps the shards with which it was formed, and a change during its creation may have come too late.
+    const shards = shardsWithData(world);
+    if (isServed(world) && shards[0].log.following.isFollowing)
+      this.good = { ...this.good, numShards: shards.length };
     const [, adoptClusterId] = /adoptClusterId to ([-\w]+)/.exec(message) ?? [];
     if (adoptClusterId !== undefined)
       this.good = merged(this.good, { storage: { adoptClusterId } });
