@@ -407,6 +407,11 @@ const SCENARIOS: readonly Scenario[] = [
     fires: { '7m': [], '10m': ['HoldfastNotRestartable'], '20m': [] },
   },
   {
+    what: 'NotRestartable: does not fire for a claim that is replaced at once',
+    series: { operator_memorycluster_restartable: '1x5 0 1x10' },
+    fires: { '6m': [], '9m': [] },
+  },
+  {
     what: 'BackupsFail: fires until a backup succeeds',
     series: { operator_memorycluster_backup_healthy: '1x5 0x90 1x20' },
     fires: { '1h': [], '1h10m': ['HoldfastBackupsFail'], '1h40m': [] },
