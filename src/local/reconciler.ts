@@ -7,7 +7,6 @@ import type { NodeClient } from '#clients/admin/client.ts';
 import { NodeClientError } from '#clients/admin/errors.ts';
 import type { PeerHint, Settings, TokenTrust } from '#protocol/admin/wire.ts';
 import { unreachable } from '#base/invariant.ts';
-import { SLOT_COUNT } from '#base/slot.ts';
 import { departedMembers } from '#control/safety/departed.ts';
 import { type Evidence, whyUnsafe } from '#control/safety/gate.ts';
 import { effectiveParameters } from '#protocol/config/parameters.ts';
@@ -21,12 +20,11 @@ import {
 import { sendAction } from '#control/shards/send.ts';
 import { replacing } from '#control/status/membership.ts';
 import { withLogRetention } from '#control/topology/archiving.ts';
-import { countSlots } from '#control/topology/balance.ts';
 import { isSeeding } from '#control/topology/following/seeding.ts';
 import { commonInitialSnapshot, type FormationStep } from '#control/topology/formation.ts';
 import { viewShards } from '#control/topology/initial-slots.ts';
 import type { Member } from '#control/topology/members.ts';
-import { ownersOf } from '#control/topology/resharding.ts';
+import { hasAllSlots } from '#control/topology/resharding.ts';
 import { hasTokenUser, lacksSettings, settingsFor } from '#control/topology/settings.ts';
 import {
   isReshaping,
@@ -453,12 +451,6 @@ function uploadedSnapshots(
     ({ name, members }) => [name, commonInitialSnapshot(members)] as const,
   );
   return new Map(digests.every(([, digest]) => digest !== null) ? digests : []);
-}
-
-/** True if the shards that have a primary own all slots. */
-function hasAllSlots(shards: readonly ShardView[]): boolean {
-  const owners = ownersOf(shards.filter(({ primary }) => primary !== undefined)) ?? [];
-  return countSlots(owners.flatMap(({ slots }) => slots)) === SLOT_COUNT;
 }
 
 /**

@@ -248,10 +248,7 @@ export const MODULES: Record<string, Module> = {
       '#protocol/config/budget.ts',
     ],
   },
-  'src/control/status': {
-    pure: true,
-    may: ['#api', '#base', '#control/topology', '#protocol/admin'],
-  },
+  'src/control/status': { pure: true, may: ['#api', '#control/topology', '#protocol/admin'] },
   'src/control/tiering': { pure: true, may: ['#api', '#control/resources', '#protocol/config'] },
   'src/control/topology': {
     pure: true,

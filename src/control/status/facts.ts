@@ -2,9 +2,7 @@
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import { SLOT_COUNT } from '#base/slot.ts';
-import { countSlots } from '#control/topology/balance.ts';
-import { unownedSlots, ownersOf } from '#control/topology/resharding.ts';
+import { unownedSlots, hasAllSlots } from '#control/topology/resharding.ts';
 import type { ObservedAcl } from '#control/topology/settings.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import type { PlannedShard } from '#control/topology/shards.ts';
@@ -60,10 +58,8 @@ export function slotOwnership(
 
 /** True if slots are missing that only a seemingly empty shard can own. Its last status may be lost or outdated. */
 function hasHiddenOwner(shards: readonly ShardView[], settled: readonly ShardView[]): boolean {
-  const led = shards.filter(({ primary }) => primary !== undefined);
-  if (led.length === shards.length || settled.some(({ primary }) => primary === undefined))
-    return false;
-  return countSlots((ownersOf(led) ?? []).flatMap(({ slots }) => slots)) < SLOT_COUNT;
+  const hasPrimary = ({ primary }: ShardView): boolean => primary !== undefined;
+  return !shards.every(hasPrimary) && settled.every(hasPrimary) && !hasAllSlots(shards);
 }
 
 /** Returns true if the shard is being added or removed and owns no slots, so no client depends on it. */

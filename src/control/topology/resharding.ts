@@ -54,6 +54,12 @@ export function ownersOf(shards: readonly MigratingShard[]): readonly Owner[] | 
   return [...owners].map(([name, { leaving, slots }]) => ({ name, leaving, slots }));
 }
 
+/** True if the shards that have a primary own all slots. */
+export function hasAllSlots(shards: readonly MigratingShard[]): boolean {
+  const owners = ownersOf(shards.filter(({ primary }) => primary !== undefined)) ?? [];
+  return countSlots(owners.flatMap(({ slots }) => slots)) === SLOT_COUNT;
+}
+
 /**
  * Returns the slots that have permanently lost their owner: they are unowned both now and in the earlier status
  * `before`. A slice in transit may appear unowned once, but not both times. Returns null if this is currently unknown.
