@@ -161,6 +161,8 @@ function kubectlFaults({ args, input }: Call): Faults {
         [...OTHER_KINDS, 'rolebinding', 'token'].includes(what),
         `cannot create ${what}`,
       );
+    case 'rollout':
+      return unless(['restart', 'status'].includes(what), `there is no kubectl rollout ${what}`);
     case 'logs':
     case 'port-forward':
       return unless(TARGETS.includes(what), `a cluster has no ${what}`);
