@@ -1,9 +1,13 @@
 import { readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
+import { folderAt } from '#backup/job/testing/made-backup.ts';
+import { openStore } from '#backup/store/open.ts';
 import { ALL, RecordedCluster } from '#backup/replay/testing/recorded-cluster.ts';
 import { rangeName } from '#backup/timeline/names.ts';
 import { gapsOf, windowsOf } from '#backup/timeline/windows.ts';
+import { Archive } from './archive.ts';
 import { Audit } from './audit.ts';
 import { lastRanges } from './listing.ts';
 import { loadTimeline } from './load.ts';
@@ -63,3 +67,33 @@ test('a later audit reads only the ranges that were modified since', async () =>
   expect(await audited(cluster, audit)).toBe('1000-8999');
   expect(await audited(cluster)).toBe('1000-6999 Damaged');
 });
+
+test.each(['rare', 'usual'])(
+  'an audit finds any old range whose key is missing and has the ID %s',
+  async (id) => {
+    const { cluster, paths } = await archived();
+    const { archive, folder } = cluster;
+    const plain = await Array.fromAsync(archive.store.list(''), ({ name }) => ({
+      name,
+      bytes: readFileSync(join(folder, name)),
+    }));
+    const storeWith = async (line: string) => {
+      const encryptionKeyFile = join(folder, 'keys');
+      writeFileSync(encryptionKeyFile, line);
+      return await openStore({ ...folderAt(folder), encryptionKeyFile });
+    };
+    const usual = await storeWith(`usual ${'1'.repeat(64)}`);
+    const rare = await storeWith(`${id} ${'2'.repeat(64)}`);
+    for (const lost of ['', ...paths.slice(0, -1)]) {
+      for (const { name, bytes } of plain) {
+        const path = join(folder, name);
+        rmSync(path);
+        await (path === lost ? rare : usual).create(name, bytes.length, Readable.from([bytes]));
+        utimesSync(path, 1, 1);
+      }
+      const encrypted = new Archive(usual, archive);
+      const damage = await new Audit(encrypted, () => false).run(await loadTimeline(encrypted));
+      expect(new Set(damage?.map(({ keyId }) => keyId))).toEqual(new Set(lost ? [id] : []));
+    }
+  },
+);

@@ -1,6 +1,7 @@
 /**
  * Finds ranges that another program has deleted or altered. It counts the ranges between the bases, and reads each
- * range once after it was written. Damage that changes no modification time goes unnoticed after that.
+ * range once after it was written. Damage that changes no modification time goes unnoticed after that. The keys of
+ * an archive are fixed while it is open, so one pass over the headers finds every range that needs another key.
  */
 import { StoreError, StoreKeyError } from '#backup/store/store.ts';
 import {
@@ -39,6 +40,8 @@ export class Audit {
   readonly #isInterrupted: () => boolean;
   /** The start of the last complete run; null before it. */
   #lastRunMs: number | null = null;
+  /** The index up to which the keys have been checked, by chain and start of a stretch. It survives an interruption. */
+  readonly #keysChecked = new Map<string, number>();
 
   constructor(archive: Archive, isInterrupted: () => boolean) {
     this.#archive = archive;
@@ -53,6 +56,7 @@ export class Audit {
       const stretches = this.#stretchesOf(chain, bases);
       if (stretches.length === 0) continue;
       await this.#scan(chain, stretches);
+      for (const stretch of stretches) if (!(await this.#checkKeys(chain, stretch))) return null;
       if (this.#isInterrupted()) return null;
       const earlier = known.filter((one) => isSameChain(one.chain, chain));
       for (const [at, stretch] of stretches.entries()) {
@@ -101,6 +105,25 @@ export class Audit {
     }
   }
 
+  /** Reads the headers of the encrypted ranges that the first run skips. Returns false if it was interrupted. */
+  async #checkKeys(chain: Chain, stretch: Stretch): Promise<boolean> {
+    if (this.#lastRunMs !== null || stretch.verifiedMs === 0 || !this.#archive.store.keyId)
+      return true;
+    const name = `${chain.shard} ${chain.number} ${stretch.fromIndex}`;
+    try {
+      const fromIndex = this.#keysChecked.get(name) ?? stretch.fromIndex;
+      for await (const { last } of this.#archive.headers(chain, fromIndex)) {
+        this.#keysChecked.set(name, last.index);
+        if (last.index >= stretch.toIndex) break;
+        if (this.#isInterrupted()) return false;
+      }
+    } catch (error) {
+      if (!isUnreadable(error)) throw error;
+      stretch.isSuspect = true;
+    }
+    return true;
+  }
+
   async #check(
     chain: Chain,
     stretch: Stretch,
@@ -145,7 +168,7 @@ export class Audit {
       return {
         ...reached,
         needsKey,
-        ...(needsKey && error instanceof StoreKeyError && { keyId: error.keyId }),
+        ...(error instanceof StoreKeyError && { keyId: error.keyId }),
       };
     }
   }
