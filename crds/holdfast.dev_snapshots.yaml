@@ -718,9 +718,9 @@ spec:
                   type: string
                   maxLength: 1024
                 encryptionKey:
-                  description: The ID and, if known, a fingerprint of the key that encrypted the backup.
+                  description: The ID and fingerprint of the key that encrypted the backup. For a backup of 0.2.0, all keys that the Secret had at the upgrade.
                   type: string
-                  maxLength: 128
+                  maxLength: 65536
                 rdb:
                   description: The path of the exported RDB file within the backup location.
                   type: string

@@ -113,9 +113,10 @@ export const snapshotStatus = object('The observed state of the Snapshot.', {
       maxLength: 1024,
     },
   ),
-  encryptionKey: text('The ID and, if known, a fingerprint of the key that encrypted the backup.', {
-    maxLength: 128,
-  }),
+  encryptionKey: text(
+    'The ID and fingerprint of the key that encrypted the backup. For a backup of 0.2.0, all keys that the Secret had at the upgrade.',
+    { maxLength: 65_536 },
+  ),
   rdb: text('The path of the exported RDB file within the backup location.', { maxLength: 1024 }),
   sizeBytes: integer('The total size of all parts in bytes.', { minimum: 0 }),
   size: text('The total size in human-readable form.', word),

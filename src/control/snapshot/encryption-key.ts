@@ -13,22 +13,38 @@ export function keySecretOf({ metadata, status }: Snapshot): string {
 
 /** @param available the fingerprints of the keys in the Secret. */
 export function withKeyCheck(step: Step, snapshot: Snapshot, available: readonly string[]): Step {
-  // Version 0.2.0 recorded no key. If such a backup is readable with a Secret that has one key, it needs that key.
-  const encryptionKey =
-    snapshot.status?.encryptionKey ?? (available.length === 1 ? available[0] : '');
+  const known = candidatesOf(snapshot.status?.encryptionKey ?? '', available);
+  const present = known.filter((key) =>
+    available.some((other) => digestOf(other) === digestOf(key)),
+  );
+  // A verification proves that the backup needs none of the missing candidates.
+  const needed = step.fields?.verifiedAt !== undefined && present.length > 0 ? present : known;
   const checked = {
     ...step,
-    fields: { ...step.fields, ...(encryptionKey !== '' && { encryptionKey }) },
+    fields: { ...step.fields, ...(needed.length > 0 && { encryptionKey: needed.join(' ') }) },
     requeueAfterMs: step.requeueAfterMs ?? KEY_CHECK_MS,
   };
-  if (available.some((key) => matches(encryptionKey, key))) return checked;
-  const key = encryptionKey === '' ? 'the key' : `the key ${encryptionKey.split(':')[0]}`;
-  const message = `Secret ${keySecretOf(snapshot)} lacks ${key} that encrypted the backup: add that key, or delete the Snapshot`;
+  if (present.length > 0 && present.length === needed.length) return checked;
+  const ids = needed.filter((key) => !present.includes(key)).map((key) => ` ${key.split(':')[0]}`);
+  const fault =
+    present.length === 0
+      ? 'that encrypted the backup: add that key, or delete the Snapshot'
+      : 'that may have encrypted the backup: add that key, or verify the backup again';
+  const message = `Secret ${keySecretOf(snapshot)} lacks the key${ids.slice(0, 5).join(' or')} ${fault}`;
   return { ...checked, ready: { status: 'False', reason: 'KeyMissing', message } };
 }
 
-/** A key decrypts under any ID. `needed` is only an ID if a job of version 0.2.0 wrote the backup, or '' if unknown. */
-function matches(needed: string, fingerprint: string): boolean {
-  const [id, digest] = fingerprint.split(':');
-  return needed === '' || needed === id || needed.endsWith(`:${digest}`);
+/**
+ * Returns the keys that the backup may need. The operator of 0.2.0 recorded no key, and its jobs recorded only an ID.
+ * Every key that fits at the first check is then a candidate.
+ */
+function candidatesOf(recorded: string, available: readonly string[]): readonly string[] {
+  if (recorded === '') return available;
+  const withId = available.filter((key) => key.startsWith(`${recorded}:`));
+  return withId.length > 0 ? withId : recorded.split(' ');
+}
+
+/** A key decrypts under any ID. */
+function digestOf(fingerprint: string): string | undefined {
+  return fingerprint.split(':').at(1);
 }

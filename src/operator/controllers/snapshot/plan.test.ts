@@ -420,7 +420,7 @@ const KEY_SEED = Number(process.env['KEY_SEED'] ?? Date.now() % 1_000_000);
 
 test.for([
   ['a fingerprint', { keyId: 'a', keyFingerprint: 'a:11' }, ['a:11', 'renamed:11']],
-  ['only an ID', { keyId: 'a' }, ['a:11', 'a:22']],
+  ['only an ID', { keyId: 'a' }, ['a:11', 'renamed:11']],
   ['no key', {}, ['a:11', 'renamed:11']],
 ] as const)(
   `a Snapshot that recorded %s is ready exactly while the Secret has its key (KEY_SEED=${KEY_SEED})`,
@@ -470,4 +470,25 @@ test('a backup is ready only on its own claim, or on a new one after a verificat
   expect(ready(first)).toContain('Complete');
   for (const claim of [null, deleted, second]) expect(ready(claim)).toContain('VolumeMissing');
   expect(ready(second, { verifiedAt: LATER })).toContain('Complete');
+});
+
+test('a Snapshot that recorded no key needs every key of the Secret until it is verified', () => {
+  const result = { type: 'backup', object: OBJECT, manifest: MANIFEST } as const;
+  const backupJob = { state: 'done', result } as const;
+  const backups = { ...CLAIM, encryption: { secretName: 'keys' } };
+  const begun = { ...planSnapshot(observed(), NOW).status, backups };
+  let { status } = planSnapshot(observed({ status: begun, backupJob }), LATER);
+  const readyWith = (keys: string[], more = {}) => {
+    const planned = planSnapshot({ ...observed({ status, ...more }), keys }, LATER);
+    status = planned.status;
+    return condition(planned, 'Ready');
+  };
+  expect(readyWith([])).toContain('KeyMissing');
+  expect(readyWith(['a:11', 'b:22'])).toContain('Complete');
+  expect(readyWith(['a:11'])).toContain('lacks the key b that may have encrypted');
+  expect(readyWith(['b:22'])).toContain('lacks the key a that may have encrypted');
+  const spec = { clusterName: 'shop', verify: true };
+  expect(readyWith(['b:22'], { spec, backupJob })).toContain('Complete');
+  expect(readyWith(['b:22'])).toContain('Complete');
+  expect(readyWith(['a:11'])).toContain('lacks the key b that encrypted');
 });
