@@ -22,8 +22,8 @@ const KEYS = ['a', 'a', 'b'].flatMap((id, at) => parseKeys(`${id} ${`${at}`.repe
 const payloadOf = (index: number) =>
   new Uint8Array(index % 10 === 0 ? 150_000 : 99 * index).fill(index);
 
-function open(files: SimulatedDisk, key: Key) {
-  const keys = new KeyRing([key]);
+function open(files: SimulatedDisk, ...listed: Key[]) {
+  const keys = new KeyRing(listed);
   const snapshots = openSnapshots({ directory: '/snapshots', files, keys });
   const sizes = { segmentBytes: 256 << 10, reserveBytes: 0, idleMarkMs: 0 };
   const events = { onPersisted: () => {}, onFailed: assert.ifError };
@@ -122,4 +122,23 @@ test.for([
   const reopened = open(disk, KEYS[2]);
   await checkReads(reopened, 1);
   await reopened.log.close();
+});
+
+test('the log reopens after a compaction that ran before a new tail had a durable batch', async () => {
+  const disk = new SimulatedDisk();
+  const { keys, log, snapshots } = await filled(disk);
+  const sink = snapshots.create(ENTRIES, 1);
+  expect(await new Promise((resolve) => sink.publish(resolve))).toBeNull();
+  const append = disk.append.bind(disk);
+  const delayed: (() => void)[] = [];
+  disk.append = (...write) => void delayed.push(() => append(...write));
+  keys.rotate([KEYS[2]]);
+  for (; delayed.length === 0; await turn()) await log.encrypted.reencryptNext();
+  log.dropBefore(ENTRIES + 1);
+  await turn();
+  const reopened = open(disk.clone(), KEYS[2], KEYS[0]);
+  expect(reopened.log.encrypted.neededKeys).toContain(KEYS[2].fingerprint);
+  disk.append = append;
+  delayed[0]();
+  await Promise.all([log.close(), reopened.log.close()]);
 });
