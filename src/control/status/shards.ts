@@ -18,6 +18,11 @@ export function shardStatus(
   const before = findNamed(facts.previous?.shards, shard.name);
   const term = shard.primary?.status.term ?? before?.term;
   const primary = shard.primary?.name ?? before?.primary;
+  // While no member answers, keep the last known voters, so that their return is not reported as a new voter.
+  const voters =
+    shard.voters.length > 0
+      ? shard.voters
+      : (before?.members ?? []).filter(({ voter }) => voter).map(({ memberId }) => memberId);
   return {
     name: shard.name,
     slots: shard.primary?.status.slots ?? before?.slots ?? [],
@@ -35,7 +40,7 @@ export function shardStatus(
         kind,
         ...(memberId === undefined ? {} : { memberId }),
         ...(status === null ? {} : { role: status.role }),
-        voter: memberId !== undefined && shard.voters.includes(memberId),
+        voter: memberId !== undefined && voters.includes(memberId),
         state: memberState(facts, member, was),
       };
       return { ...reported, ...platformFields(reported) };
