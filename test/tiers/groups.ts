@@ -102,6 +102,7 @@ export const E2E_IN_OWN_NAMESPACE = filesIn(
   'follow-redis',
   'how-to',
   'point-in-time',
+  'repairs',
   'rule-samples',
   'same-as-local',
   'users-and-acl',
