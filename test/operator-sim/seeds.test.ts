@@ -11,6 +11,12 @@ test(`the operator keeps its rules under generated mistakes (SEED=${SEED})`, asy
   expect(output).toMatch(/^first seed: \d+\n[1-9]\d* seeds, 0 with violations/);
 }, 300_000);
 
+test.for([
+  [60_300_457, 'a paused cluster loses every object with its ID, and its claims are deleted'],
+] as const)('seed %i keeps the rules: %s', { timeout: 300_000 }, async ([seed]) => {
+  expect(await simulate(seed)).toContain('1 seeds, 0 with violations');
+});
+
 test('a seed repeats its run, whichever seeds came before it', async () => {
   const [, first, , again] = (await simulate('--trace', 7, 8, 7, 9)).split(/^ +0 create \{/m);
   expect(first).toContain('revert all mistakes');

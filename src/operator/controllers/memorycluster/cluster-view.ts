@@ -248,10 +248,9 @@ function newestClaims(
     if (known === undefined || (withOwn.has(member) && !isOwn(claim))) continue;
     if (isOwn(claim)) withOwn.add(member);
     const generation = claimGeneration(member, name) ?? 1;
-    newest.set(
-      member,
-      Math.max(known, isRetired(claim) || isTerminating(claim) ? generation + 1 : generation),
-    );
+    // Replacing another cluster's claim would prevent its adoption.
+    const isDoomed = isTerminating(claim) && [clusterId, ''].includes(clusterIdOf(claim));
+    newest.set(member, Math.max(known, isRetired(claim) || isDoomed ? generation + 1 : generation));
   }
   return newest;
 }

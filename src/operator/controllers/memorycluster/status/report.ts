@@ -68,7 +68,8 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
   return {
     observedGeneration: generation,
     phase: !deleting ? phaseOf(findings) : heldBy === 'snapshot' ? 'snapshotting' : 'deleting',
-    ...(view.clusterId === '' ? {} : { clusterId: view.clusterId }),
+    // While the peer CA is missing, the status may have the last copy of the ID.
+    ...withoutEmpty({ clusterId: view.clusterId || (view.observed.previous?.clusterId ?? '') }),
     endpoint: { address: clientHost(context), port: spec.port },
     ...(primary === undefined ? {} : { primaryEndpoint: { address: primary, port: spec.port } }),
     ...externalEndpoint(view.external?.endpoint),
