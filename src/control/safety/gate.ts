@@ -19,6 +19,8 @@ export interface MemberEvidence extends Member {
    * member stops.
    */
   readonly volume: 'none' | 'present' | 'retired' | 'deleting';
+  /** The member has never reported data on its volume, as far as the platform has recorded. */
+  readonly wasEmpty?: boolean;
   /** As the platform reports it. `stopped` includes a process that is being stopped. */
   readonly process: 'stopped' | 'running' | 'ready';
   /** The IDs of the keys that its files need and that its key file lacks. */
@@ -98,7 +100,9 @@ function whyUnsafeForMember(
     case 'remove-member':
       return whyMemberIsNeeded(member, evidence);
     case 'replace-volume':
-      return isUnused(member, evidence) ? '' : whyMajorityNeeds(member, members);
+      return isUnused(member, evidence) || isDiscardedUnused(member, evidence)
+        ? ''
+        : whyMajorityNeeds(member, members);
     case 'restart':
       return (
         whyCannotStartAgain(member) || (mayVote(member) ? whyMajorityNeeds(member, members) : '')
@@ -155,6 +159,24 @@ function isUnused(member: MemberEvidence, { shards, records }: Evidence): boolea
     isEmpty(member) &&
     !records.has(member.shard) &&
     !members.some(({ status }) => status?.formed === true)
+  );
+}
+
+/**
+ * A member that cannot start never reports its empty volume, and a claim that is being deleted cannot get another pod.
+ * The recorded reports suffice in this case, because the administrator has asked for the deletion.
+ */
+function isDiscardedUnused(
+  { shard, volume, process }: MemberEvidence,
+  { shards, records }: Evidence,
+): boolean {
+  return (
+    volume === 'deleting' &&
+    process === 'stopped' &&
+    !records.has(shard) &&
+    (shards.get(shard) ?? []).every(
+      (one) => isEmpty(one) || (one.status === null && one.wasEmpty === true),
+    )
   );
 }
 

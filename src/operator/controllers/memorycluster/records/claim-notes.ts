@@ -1,6 +1,6 @@
 /**
  * Computes the annotations in which a claim keeps what its member last reported. They guide the operator while the
- * member is stopped, or if only the claims are left. They never justify a removal. Pure.
+ * member is stopped, or if only the claims are left. They never justify the deletion of a claim. Pure.
  */
 import { ANNOTATIONS } from '#api/names.ts';
 import { withoutEmpty } from '#control/resources/manifest.ts';

@@ -11,6 +11,7 @@ import {
   isTerminating,
   listedIn,
   memberOf,
+  isMarkedEmpty,
 } from '#operator/controllers/memorycluster/storage/claims.ts';
 import { mayHoldData } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
 
@@ -51,6 +52,7 @@ function memberEvidence(
       ...member,
       status,
       volume: volumeOf(mounted, claims),
+      wasEmpty: claims.every(isMarkedEmpty),
       process: isStopped ? 'stopped' : pod.ready ? 'ready' : 'running',
       missingSecret: missingSecret(observed, member, needed.length > 0),
       missingKeys: needed
