@@ -12,6 +12,7 @@ import {
   shardsWithData,
   whyDoomed,
   claimOf,
+  KEY_SECRET,
 } from './truth.ts';
 import { CLUSTER, type World } from './world.ts';
 
@@ -172,6 +173,7 @@ export class Rules {
         isWhole &&
         !isPaused &&
         isDeleted(claimOf(world, doomed)) &&
+        (!fieldAt(cluster, 'spec', 'storage', 'encryption') || store.get('Secret', KEY_SECRET)) &&
         !/Secret/.test(`${reason} ${conditionOf(cluster, 'TLSReady')?.reason}`)
       )
         world.violate('O6', `the deleted claim of ${doomed.member} is not replaced`);
