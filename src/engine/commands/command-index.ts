@@ -76,6 +76,8 @@ export class CommandEntry {
   readonly categories: readonly AclCategoryName[];
   readonly subcommands: readonly CommandEntry[];
   readonly isWrite: boolean;
+  /** It can wait for an element and then take it, like BLPOP. */
+  readonly isBlockingWrite: boolean;
   readonly isReadOnly: boolean;
   readonly denyOom: boolean;
   /** The command can add elements to an existing collection. */
@@ -147,6 +149,7 @@ export class CommandEntry {
     this.fullName = container === null ? spec.name : `${container.fullName}|${spec.name}`;
     this.categories = effectiveCategories(spec);
     this.isWrite = flags.has('write');
+    this.isBlockingWrite = this.isWrite && flags.has('blocking');
     this.isReadOnly = flags.has('readonly');
     this.isMonitored = !flags.has('admin');
     this.callsOthers = flags.has('skip_monitor');

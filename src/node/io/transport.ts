@@ -63,6 +63,11 @@ export interface Stream {
   readonly serverName: string;
   /** The subject alternative names of the peer's certificate, in Node's text form. */
   peerNames(): string | undefined;
+  /**
+   * True if the peer has finished sending or the stream has closed, even before the event. The native transport makes a
+   * system call, and also sees a close behind input that it has not read.
+   */
+  hasPeerClosed(): boolean;
   /** Bytes that the kernel has not taken yet. */
   readonly pendingBytes: number;
   /** The memory that those bytes occupy, and any input that was read after `pause`. */

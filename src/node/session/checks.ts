@@ -114,3 +114,13 @@ export function growsMemory(entry: CommandEntry, transaction: Transaction): bool
   if (entry.isExec) return transaction.entries.some((queued) => queued.denyOom);
   return entry.denyOom || (transaction.open && !entry.runsInMulti);
 }
+
+/** True for a blocking write, unless it is XREADGROUP without BLOCK. */
+export function mayWaitForElement(
+  { isBlockingWrite, name }: CommandEntry,
+  args: Arguments,
+): boolean {
+  if (name !== 'xreadgroup') return isBlockingWrite;
+  for (let at = 1; at < args.count; at++) if (args.equalsIgnoreCase(at, 'BLOCK')) return true;
+  return false;
+}

@@ -13,6 +13,7 @@
  *   socket is paused, so that memory stays bounded (rule W9 in docs/internals/write-path.md).
  * - No client input makes `feed` throw.
  */
+import { utf8 } from '#base/bytes.ts';
 import type { BackgroundJob } from '#engine/commands/blocked-command.ts';
 import type { CommandEntry } from '#engine/commands/command-index.ts';
 import type { TrackingMode } from '#engine/commands/connection/tracking-mode.ts';
@@ -20,10 +21,11 @@ import { HEAP_BYTES_PER_KEY } from '#engine/commands/memory-limits.ts';
 import type { SessionPort } from '#engine/commands/session-port.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import type { RequestDecoder } from '#protocol/resp/decoder.ts';
-import { MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
 import { type AdmissionHost, admit, admitKnown } from './admission/client.ts';
 import type { ColdWait } from './admission/cold-keys.ts';
+import { mayWaitForElement } from './checks.ts';
 import { describeSession } from './connection/client-info.ts';
 import { connectionBytes, type MemoryShare, type MemoryUser } from './connection/client-memory.ts';
 import { ClientState, type ClientStateHost } from './connection/client-state.ts';
@@ -91,6 +93,8 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   /** The client has half-closed the connection, and some of its input has not been consumed. */
   #lastHeld = false;
   #consuming = false;
+  /** The running commands did not arrive just now, but have waited in this session. */
+  #isDelayed = false;
   #ended = false;
 
   constructor(
@@ -138,7 +142,9 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     this.#parkedIsDue = this.#mustStop();
     if (this.#parkedIsDue) return;
     this.input.stopped = false;
+    this.#isDelayed = true;
     this.#consume();
+    this.#isDelayed = false;
     if (!this.input.stopped && !this.#ended) this.input.resumeReading();
   }
 
@@ -330,6 +336,16 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     return awaits !== undefined && 'cancel' in awaits ? awaits : null;
   }
 
+  /** The client has closed its connection, or the member is closing it. */
+  get hasLeft(): boolean {
+    return this.closing || this.#lastHeld || this.connection.hasPeerClosed?.() === true;
+  }
+
+  /** True if the client gave up on a blocking write while that waited to start. It would take an element for nobody. */
+  hasAbandoned(entry: CommandEntry, args: Arguments): boolean {
+    return (this.#isDelayed || this.parked) && mayWaitForElement(entry, args) && this.hasLeft;
+  }
+
   /** A command is parked. */
   get parked(): boolean {
     return this.#parkedEntry !== null;
@@ -340,9 +356,13 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
    * input that has not run, starting with the parked command.
    */
   leave(): Uint8Array {
+    const entry = this.#parkedEntry;
     const args = this.#parkedArgs;
     const unrun = new ReplyWriter(MAX_UNRUN_BYTES);
-    if (args !== null) {
+    if (entry !== null && args !== null && this.hasAbandoned(entry, args)) {
+      const error = utf8(`-${ERRORS.unblockedByClose}\r\n`);
+      this.connection.send(error, 0, error.length);
+    } else if (args !== null) {
       // Encode the parked command as a request again.
       unrun.array(args.count);
       for (let i = 0; i < args.count; i++) unrun.bulk(args.bytes, args.start(i), args.end(i));

@@ -440,6 +440,7 @@ export const ERRORS = {
   waitAofOnReplica:
     'ERR WAITAOF cannot be used with replica instances. Please also note that writes to replicas are just local and are not propagated.',
   unblockedByClient: 'UNBLOCKED client unblocked via CLIENT UNBLOCK',
+  unblockedByClose: 'UNBLOCKED the client closed its connection before the command started',
   unblockReason: 'ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR',
   unblockedByRole:
     'UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)',

@@ -73,6 +73,8 @@ export interface Binding {
   finish(handle: number): number;
   /** The size of the encrypted bytes that the module keeps for a blocked socket. */
   unsentBytes(handle: number): number;
+  /** Returns 1 if the peer has finished sending or the socket is unusable, and otherwise 0. */
+  hasPeerClosed(handle: number): number;
   setPaused(handle: number, isPaused: boolean): void;
   close(handle: number): void;
   /** Returns OpenSSL's reason or a negative errno value. */

@@ -82,6 +82,10 @@ export class NativeStream implements Stream, EventTarget {
     return der === undefined ? undefined : new X509Certificate(der).subjectAltName;
   }
 
+  hasPeerClosed(): boolean {
+    return this.#output === 'closed' || this.#binding.hasPeerClosed(this.handle) === 1;
+  }
+
   get pendingBytes(): number {
     return this.#backlog === null ? 0 : this.#backlog.pendingBytes + this.#unsentBytes;
   }
@@ -144,7 +148,13 @@ export class NativeStream implements Stream, EventTarget {
     if (kind === EVENT.data) this.handler.data(input, start, end);
     else if (kind === EVENT.writable) this.#sendBacklog();
     else if (kind === EVENT.ended) this.#inputEnded();
-    else this.#fail();
+    else this.#failNow();
+  }
+
+  /** Reports a reset before the later input of other streams, so that a proxy passes both on in that order. */
+  #failNow(): void {
+    const error = failureOf(this.#binding, this.handle);
+    if (this.#release()) this.handler.closed(error);
   }
 
   #setPaused(isPaused: boolean): void {
@@ -168,7 +178,7 @@ export class NativeStream implements Stream, EventTarget {
   /** Handles a result of the module other than ALL_SENT. */
   #stopped(result: number): void {
     if (result === SOCKET_FAILED) {
-      this.#fail();
+      this.#close(failureOf(this.#binding, this.handle));
       return;
     }
     this.#backlog ??= new Backlog();
@@ -220,17 +230,18 @@ export class NativeStream implements Stream, EventTarget {
     if (this.#output === 'ended') this.destroy();
   }
 
-  #fail(): void {
-    this.#close(failureOf(this.#binding, this.handle));
+  #close(error: Error | null): void {
+    if (this.#release()) setImmediate(() => this.handler.closed(error));
   }
 
-  #close(error: Error | null): void {
-    if (this.#output === 'closed') return;
+  /** Returns false if the stream was already closed. */
+  #release(): boolean {
+    if (this.#output === 'closed') return false;
     this.#output = 'closed';
     this.#module.close(this.handle);
     this.#backlog?.clear();
     this.#backlog = null;
     this.#waiters = [];
-    setImmediate(() => this.handler.closed(error));
+    return true;
   }
 }

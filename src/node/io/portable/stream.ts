@@ -43,18 +43,24 @@ export class PortableStream implements Stream {
     this.local = { host: socket.localAddress ?? '?', port: socket.localPort ?? 0 };
     const name = socket instanceof TLSSocket ? socket.servername : null;
     this.serverName = typeof name === 'string' ? name : '';
-    let failure: Error | null = null;
+    let isReported = false;
+    const report = (error: Error | null): void => {
+      if (isReported) return;
+      isReported = true;
+      this.handler.closed(error);
+    };
     socket.allowHalfOpen = true;
     socket.setNoDelay(true);
     socket.on('error', (error) => {
-      failure ??= error;
       // Node leaves a socket open after some TLS errors.
       socket.destroy();
+      // The 'close' event would follow the later input of other streams.
+      report(error);
     });
     socket.on('data', (chunk: Buffer) => this.#received(chunk));
     socket.on('drain', () => socket.destroyed || this.handler.drained());
     socket.on('end', () => socket.destroyed || this.handler.ended());
-    socket.once('close', () => this.handler.closed(failure));
+    socket.once('close', () => report(null));
     // A peer that sends nothing may have finished already.
     if (socket.readableEnded) setImmediate(() => socket.destroyed || this.handler.ended());
     socket.resume();
@@ -65,6 +71,10 @@ export class PortableStream implements Stream {
     return socket instanceof TLSSocket
       ? socket.getPeerX509Certificate()?.subjectAltName
       : undefined;
+  }
+
+  hasPeerClosed(): boolean {
+    return !this.#socket.readable;
   }
 
   get pendingBytes(): number {

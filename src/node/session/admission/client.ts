@@ -38,6 +38,7 @@ import { checkCommand, checkForm, errorOfFault, errorOfShortage, findCommand } f
 interface Client extends ClientState {
   park(entry: CommandEntry, args: Arguments): unknown;
   hold(entry: CommandEntry, args: Arguments): void;
+  hasAbandoned(entry: CommandEntry, args: Arguments): boolean;
   resume(): void;
 }
 
@@ -150,6 +151,8 @@ export function admitKnown<S extends Client>(
     queue(session, host, entry, args);
   } else if (entry.withoutAuth && host.logins.defers(session, args, host.users)) {
     session.park(entry, args);
+  } else if (entry.isBlockingWrite && session.hasAbandoned(entry, args)) {
+    refuse(session, host, entry, ERRORS.unblockedByClose);
   } else {
     const { runner } = host;
     const outcome = runner.coldKeys === null ? null : runner.coldKeys.admit(session, entry, args);

@@ -204,6 +204,11 @@ export class Waker {
   #answerWithin(session: Session): boolean {
     const { blockedCommand: command, blockedEntry: entry } = session;
     if (command === null || entry === null) return false;
+    if (entry.isWrite && session.hasLeft) {
+      this.forget(session);
+      session.closeAfterPendingReplies();
+      return false;
+    }
     // The keys of an exported slot only look deleted. The command is redirected when the new owner is known.
     const slot = slotOf(entry, session.blockedArgs, this.#host.keyspace);
     if (slot >= 0 && !this.#host.owns(slot)) return false;

@@ -25,6 +25,8 @@ export interface ClientConnection {
   send(bytes: Uint8Array, start: number, end: number): void;
   /** As {@link send}, but takes over the array's whole buffer instead of copying it. Absent if it cannot. */
   give?(bytes: Uint8Array<ArrayBuffer>): void;
+  /** True if the client has closed, even if no event has reported that yet. Absent if only events report it. */
+  hasPeerClosed?(): boolean;
   /** Bytes sent here and not yet taken by the kernel. */
   readonly bufferedBytes: number;
   /** The memory that those bytes take; absent if it is the same. */

@@ -247,6 +247,12 @@ static napi_value unsent_bytes(napi_env env, napi_callback_info info) {
   return rejects(&call) ? NULL : number(env, socket == NULL ? 0 : (int64_t)socket->unsent_end);
 }
 
+static napi_value has_peer_closed(napi_env env, napi_callback_info info) {
+  Call call;
+  const Socket *socket = begin_on_socket(&call, env, info, 1);
+  return rejects(&call) ? NULL : number(env, socket == NULL || socket_has_peer_closed(socket));
+}
+
 static napi_value set_paused(napi_env env, napi_callback_info info) {
   Call call;
   Socket *socket = begin_on_socket(&call, env, info, 2);
@@ -407,6 +413,7 @@ static const struct {
     {"write", write_bytes},
     {"finish", finish},
     {"unsentBytes", unsent_bytes},
+    {"hasPeerClosed", has_peer_closed},
     {"setPaused", set_paused},
     {"close", close_socket},
     {"failure", failure},

@@ -7,6 +7,7 @@
 #include "io.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -144,6 +145,12 @@ void socket_finish(Socket *socket) {
   if (socket->state == OPEN && !socket->is_blocked && socket->tls != NULL) tls_finish(socket);
   if (socket->state == OPEN && !socket->is_blocked && shutdown(socket->fd, SHUT_WR) != 0) socket_fail(socket, errno);
   socket_watch(socket);
+}
+
+/* Asks the kernel, which knows of a close before the input that precedes it has been read. */
+bool socket_has_peer_closed(const Socket *socket) {
+  struct pollfd request = {.fd = socket->fd, .events = POLLRDHUP};
+  return socket->has_ended || socket->state != OPEN || poll(&request, 1, 0) > 0;
 }
 
 /* Reads once and reports the result. Returns true if the kernel may have more. */
