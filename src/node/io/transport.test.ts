@@ -1,4 +1,5 @@
 /** The contract of transport.ts. Each transport is tested against Node's own sockets. */
+import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import net, { type AddressInfo, type Socket } from 'node:net';
 import tls from 'node:tls';
@@ -249,6 +250,39 @@ describe.each(AVAILABLE_PATHS)('the %s transport', (path) => {
     const second = connect({ session }) as tls.TLSSocket;
     expect(((await next()) as Recorder).stream.peerNames()).toContain('holdfast://one/member');
     expect(second.isSessionReused()).toBe(true);
+  });
+
+  describe.each(['TLSv1.2', 'TLSv1.3'] as const)('a resumed session of %s', (maxVersion) => {
+    // Node has no public API for the name in a resumed TLS 1.2 session.
+    test.each(path === 'native' || maxVersion === 'TLSv1.3' ? [path] : [])(
+      'keeps its server name on the %s path',
+      async () => {
+        const { next, connect } = await listen(secure());
+        const options = {
+          maxVersion,
+          servername: 'shop.example',
+          checkServerIdentity: () => undefined,
+        };
+        const [session] = (await once(connect(options).resume(), 'session')) as [Buffer];
+        await next();
+        const second = connect({ ...options, session }) as tls.TLSSocket;
+        expect(((await next()) as Recorder).stream.serverName).toBe('shop.example');
+        expect(second.isSessionReused()).toBe(true);
+      },
+    );
+
+    test('is refused once its client certificate has expired', async () => {
+      const { next, connect } = await listen(secure('required'));
+      const brief = await issue(ca, [], 4 / 86_400);
+      const [session] = (await once(connect({ ...brief, maxVersion }).resume(), 'session')) as [
+        Buffer,
+      ];
+      expect(await next()).toBeInstanceOf(Recorder);
+      const { validToDate } = new X509Certificate(brief.cert);
+      await expect.poll(Date.now, { timeout: 30_000 }).toBeGreaterThan(validToDate.getTime() + 100);
+      connect({ maxVersion, session });
+      expect(await next()).toBeInstanceOf(Error);
+    });
   });
 
   test('new certificates apply to new connections, and open ones continue', async () => {

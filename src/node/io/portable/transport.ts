@@ -61,10 +61,9 @@ export class PortableTransport implements Transport {
       events.failed(error, remote);
     };
     server.on('secureConnection', (socket) => {
-      // Even if a certificate is optional, one that is presented must be valid.
-      const isValid = socket.authorized || socket.getPeerX509Certificate() === undefined;
+      const fault = certificateFault(socket);
       const remote = remoteOf(socket);
-      if (!isValid) fail(new Error(String(socket.authorizationError)), socket);
+      if (fault !== null) fail(new Error(fault), socket);
       else
         afterHandshake(socket, (result) =>
           result instanceof Error ? events.failed(result, remote) : events.ready(result),
@@ -89,6 +88,14 @@ export class PortableTransport implements Transport {
       },
     };
   }
+}
+
+/** Even an optional certificate must be valid. A resumed session has the result of its first handshake. */
+function certificateFault(socket: TLSSocket): string | null {
+  const certificate = socket.getPeerX509Certificate();
+  if (certificate === undefined) return null;
+  if (!socket.authorized) return String(socket.authorizationError);
+  return certificate.validToDate.getTime() <= Date.now() ? 'CERT_HAS_EXPIRED' : null;
 }
 
 function dial(

@@ -60,13 +60,31 @@ static bool trust(SSL_CTX *context, const TlsSettings *settings) {
   return is_valid;
 }
 
+/* OpenSSL stores the name in a TLS 1.2 session only if the server accepts it. */
+static int accept_server_name(SSL *tls, int *alert, void *data) {
+  (void)tls, (void)alert, (void)data;
+  return SSL_TLSEXT_ERR_OK;
+}
+
+/* A resumption verifies no certificate, so a session whose certificate has expired needs a full handshake. */
+static SSL_TICKET_RETURN check_ticket(SSL *tls, SSL_SESSION *session, const unsigned char *key_name, size_t length,
+                                      SSL_TICKET_STATUS status, void *data) {
+  (void)tls, (void)key_name, (void)length, (void)data;
+  if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) return SSL_TICKET_RETURN_IGNORE_RENEW;
+  const X509 *peer = SSL_SESSION_get0_peer(session);
+  if (peer != NULL && X509_cmp_current_time(X509_get0_notAfter(peer)) <= 0) return SSL_TICKET_RETURN_IGNORE_RENEW;
+  return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
+}
+
 static bool configure(SSL_CTX *context, const TlsSettings *settings) {
   SSL_CTX_set_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
   /* Clients resume sessions with tickets, which need no memory here. */
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_verify(context, settings->verify, NULL);
-  return SSL_CTX_set_session_id_context(context, SESSION_CONTEXT, sizeof SESSION_CONTEXT) == 1 &&
+  SSL_CTX_set_tlsext_servername_callback(context, accept_server_name);
+  return SSL_CTX_set_session_ticket_cb(context, NULL, check_ticket, NULL) == 1 &&
+         SSL_CTX_set_session_id_context(context, SESSION_CONTEXT, sizeof SESSION_CONTEXT) == 1 &&
          SSL_CTX_set_min_proto_version(context, settings->min_version) == 1 &&
          SSL_CTX_set_ciphersuites(context, settings->suites) == 1 &&
          (settings->ciphers[0] == '\0' || SSL_CTX_set_cipher_list(context, settings->ciphers) == 1);
