@@ -48,6 +48,11 @@ export function logMemberEvents(log: Logger): MemberEvents {
       ),
     webRequestRefused: (address) =>
       log.warn({ address }, 'possible attack: POST or Host: as a command; connection closed'),
+    pipelineRefused: (address) =>
+      log.warn(
+        { address },
+        'closed a stalled client whose pipeline does not fit into memory; split the pipeline',
+      ),
     outdated: () =>
       log.error('the shard was recovered without this member; restarting with an empty disk'),
     userRefused: (message) => log.error({ reason: message }, 'ignoring an unsupported user'),

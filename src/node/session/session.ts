@@ -142,6 +142,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     this.#parkedIsDue = this.#mustStop();
     if (this.#parkedIsDue) return;
     this.input.stopped = false;
+    this.input.borrowsMemory = false;
     this.#isDelayed = true;
     this.#consume();
     this.#isDelayed = false;
@@ -210,6 +211,13 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   /** Input is held back: a limit was reached, or a command is parked. */
   get stopped(): boolean {
     return this.input.stopped;
+  }
+
+  /** The socket is paused until the client reads, or until an element arrives for a client that may have left. */
+  get mayBeDeadlocked(): boolean {
+    return (
+      this.input.paused && (this.#waitsForReader || this.blockedEntry?.isBlockingWrite === true)
+    );
   }
 
   /** The session has state that cannot survive a step-down: pending replies, MULTI or WATCH (W6). */

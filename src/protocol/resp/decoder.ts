@@ -506,7 +506,11 @@ export class RequestDecoder {
     if (need > this.#own.length) {
       const trailing = this.#bulkLength > QUICK_BULK_BYTES ? TRAILING_BYTES : 0;
       const wanted = this.#at - start + Math.max(this.#bulkLength, 0) + 2 + trailing;
-      let capacity = Math.max(need, Math.min(this.#own.length * 2, this.#limits.requestBytes));
+      const { requestBytes } = this.#limits;
+      // Only a pipeline that waits between two commands can exceed the limit of one request.
+      const maxBytes =
+        this.#missing === 0 && need > requestBytes ? Math.ceil(need * 1.5) : requestBytes;
+      let capacity = Math.max(need, Math.min(this.#own.length * 2, maxBytes));
       if (need <= wanted) capacity = Math.min(capacity, wanted);
       target = new Uint8Array(capacity);
       target.set(this.#own.subarray(start, this.#end));

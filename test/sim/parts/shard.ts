@@ -382,6 +382,7 @@ export class SimShard {
           snapshotInstalled: (index) => this.#note(node, `snapshot of ${index} installed`),
           memberTooOld: (id) => this.#note(node, `${this.nameOf(id)} is too old`),
           webRequestRefused: (address) => this.#note(node, `web request from ${address}`),
+          pipelineRefused: (address) => this.#note(node, `closed the stalled client ${address}`),
           outdated: () => this.#note(node, 'is of an earlier generation'),
           userRefused: (message) => this.#note(node, message),
         },

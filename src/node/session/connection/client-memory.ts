@@ -197,6 +197,11 @@ export class ClientMemory {
     return Math.max(MIN_BUFFER_BYTES, Math.floor(this.freeBytes / REPLY_COPIES));
   }
 
+  /** True if the buffers can grow by this much and still leave space for the commands of other clients. */
+  mayGrowBy(bytes: number): boolean {
+    return this.#bufferBytes + bytes <= this.#bufferLimitBytes * (1 - INPUT_MARGIN);
+  }
+
   /** Do more connections with these fixed costs fit? */
   hasCapacityFor(bytes: number): boolean {
     const { clientBytes, unusedBytes, sharedBytes } = this.#limits();

@@ -10,6 +10,8 @@ import type { ClientConnection } from './connection.ts';
 /** A waiting connection may always buffer this much before its socket is paused. */
 const MIN_READ_AHEAD_BYTES = 64 * 1024;
 
+type InputMemory = Pick<ClientMemory, 'isTight' | 'mayGrowBy'>;
+
 export class Input {
   readonly decoder = new RequestDecoder();
   /** No requests are consumed. */
@@ -17,12 +19,14 @@ export class Input {
   readonly #connection: ClientConnection;
   /** The socket is paused. */
   paused = false;
+  /** The client has stalled at the paused socket, so the input may use free client memory until a command runs. */
+  borrowsMemory = false;
 
-  readonly #memory: Pick<ClientMemory, 'isTight'>;
+  readonly #memory: InputMemory;
   /** The most that a waiting connection buffers while client memory is plentiful. */
   #readAheadBytes = 0;
 
-  constructor(connection: ClientConnection, memory: Pick<ClientMemory, 'isTight'>) {
+  constructor(connection: ClientConnection, memory: InputMemory) {
     this.#connection = connection;
     this.#memory = memory;
   }
@@ -42,13 +46,22 @@ export class Input {
    */
   wait(): void {
     const maxBytes = this.#memory.isTight ? 0 : this.#readAheadBytes;
-    if (this.decoder.heldBytes > Math.max(maxBytes, MIN_READ_AHEAD_BYTES)) {
+    if (this.decoder.heldBytes > Math.max(maxBytes, MIN_READ_AHEAD_BYTES) && !this.#mayBorrow) {
       this.stop();
       return;
     }
     this.stopped = true;
     this.decoder.hold();
     this.resumeReading();
+  }
+
+  get #mayBorrow(): boolean {
+    if (!this.borrowsMemory || this.#readAheadBytes === 0) return false;
+    const { freeBytes, memoryBytes } = this.decoder;
+    // A socket can deliver a little more after a pause. The input exists twice while its buffer grows.
+    return (
+      freeBytes >= MIN_READ_AHEAD_BYTES + (memoryBytes >>> 3) || this.#memory.mayGrowBy(memoryBytes)
+    );
   }
 
   /** Resumes reading from the socket. */

@@ -49,6 +49,7 @@ import { type GateMember, WriteGate } from '#node/shard/write-gate.ts';
 import { BlockedSessions } from './blocked.ts';
 import type { ClientSide } from './client-side.ts';
 import { ClientTimeouts } from './client-timeouts.ts';
+import { Deadlocks } from './deadlocks.ts';
 import type { ServingView } from './serving-view.ts';
 import { clientMemoryLimitsOf, updateMemoryLimits, applySettings } from './host-settings.ts';
 import { Proxying } from './proxying.ts';
@@ -122,6 +123,10 @@ export class ServingHost implements ClientSide, ServingView, Clients {
   /** Refused HTTP requests are logged once a minute at most. */
   readonly #webRequestLog = new RateLimit(60_000);
   readonly #clientTimeouts = new ClientTimeouts();
+  readonly #deadlocks = new Deadlocks(({ connection }) => {
+    this.statistics.queryCuts++;
+    this.#ports.events.pipelineRefused(connection.remoteAddress);
+  });
   /** Sessions that stopped at their own limit and resume in the next iteration. */
   #later = new Set<Session>();
 
@@ -211,6 +216,7 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     this.proxying.tick(nowMs);
     this.gate.measureDisks(this.#ports.disk.freeBytes);
     this.#clientTimeouts.check(nowMs, this.sessions.values());
+    this.#deadlocks.check(nowMs, this.sessions);
     this.logins.closeExpired(nowMs, this.sessions);
     this.rateSampler.sample(nowMs, this.statistics, this.keyspace.memoryBytes);
     this.readers.tick(nowMs);

@@ -28,6 +28,8 @@ export interface MemberEvents {
   outdated(): void;
   /** An HTTP request, probably from a browser, was rejected. Reported at most once per minute. */
   webRequestRefused(address: string): void;
+  /** A client was closed because its waiting input did not fit into client memory. */
+  pipelineRefused(address: string): void;
   /** A user was skipped because its rules name something that this version does not know. */
   userRefused(message: string): void;
 }
