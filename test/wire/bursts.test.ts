@@ -19,6 +19,14 @@ describe.each(ROLES)('at the %s', { timeout: 120_000 }, (role) => {
     expect(await client.exchange([])).toMatchObject({ bytes, closed: false });
   });
 
+  test('1,200 clients that send their first command together are all answered', async () => {
+    const open = await connectorTo(role);
+    const clients = await Array.fromAsync({ length: 1200 }, open);
+    await clients[0].call('SET', KEY, VALUE);
+    const replies = await Promise.all(clients.map((client) => client.call('STRLEN', KEY)));
+    expect(new Set(replies)).toEqual(new Set([':60']));
+  });
+
   test('a client that writes ten times as many is closed and counted', async () => {
     const observer = await (await connectorTo('primary'))();
     const closed = async () =>

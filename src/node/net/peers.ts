@@ -237,13 +237,15 @@ export class PeerLinks implements Peers, LinkOwner {
     this.#streams.close();
   }
 
-  /**
-   * Opens a separate connection to a linked member for one proxied client. Returns false, and never calls `done`, if
-   * there is no link, or without TLS, because the other member could not trust the client's identity.
-   */
+  /** False if there is no link, or without TLS, because the other member could not trust a client's identity. */
+  canProxyTo(memberId: string): boolean {
+    return this.#links.get(memberId)?.peerAddress !== undefined && this.#options.tls !== null;
+  }
+
+  /** Opens a separate connection for one proxied client. Unless {@link canProxyTo} holds, it only returns false. */
   dialFor(memberId: string, done: (result: Stream | Error) => void): boolean {
     const endpoint = this.#links.get(memberId)?.peerAddress;
-    if (endpoint === undefined || this.#options.tls === null) return false;
+    if (endpoint === undefined || !this.canProxyTo(memberId)) return false;
     this.#streams.dial(endpoint, done);
     return true;
   }

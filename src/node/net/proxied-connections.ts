@@ -32,7 +32,11 @@ const MAX_WAITING_BYTES = 64 * 1024;
 const READ_AHEAD_EVERY_MS = 10_000;
 const READ_AHEAD_BYTES = 1024 * 1024;
 const MAX_READ_AHEAD_BYTES = 16 * 1024 * 1024;
-/** The timeout for the other member to accept the client. */
+/** Further clients wait for their turn. Otherwise their handshakes would share the CPU until all have timed out. */
+const MAX_OPENING = 16;
+/** The waiting clients fail if the other member has accepted none for this long. */
+const QUEUE_STALL_MS = 6000;
+/** The timeout for the other member to accept the client, from the start of its turn. */
 const OPENING_TIMEOUT_MS = 2000;
 /** The longest wait for replies after the listener has closed. */
 const CLOSE_TIMEOUT_MS = 10_000;
@@ -40,6 +44,10 @@ const CLOSE_TIMEOUT_MS = 10_000;
 export class ProxiedConnections implements Forwarder {
   readonly #links: PeerLinks;
   readonly #open = new Map<ProxiedConnection, string>();
+  /** Those of the open connections that wait for their turn, in order, and those that have it. */
+  readonly #waiting = new Map<ProxiedConnection, string>();
+  readonly #opening = new Set<ProxiedConnection>();
+  #progressAtMs = 0;
 
   constructor(links: PeerLinks) {
     this.#links = links;
@@ -52,23 +60,46 @@ export class ProxiedConnections implements Forwarder {
     events: UpstreamEvents,
   ): UpstreamConnection | null {
     invariant(isHeld(client), 'the client connection comes from the network layer');
-    if (!this.#links.dialFor(memberId, (result) => proxiedConnection.dialed(result))) return null;
+    if (!this.#links.canProxyTo(memberId)) return null;
     const { remoteAddress, localAddress, tls, listener } = client;
     const { memberId: from } = this.#links;
     const to = memberId;
-    const proxiedConnection = new ProxiedConnection(
+    const proxiedConnection: ProxiedConnection = new ProxiedConnection(
       client,
       encodeIntroduction({ from, to, remoteAddress, localAddress, tls, listener, profile }),
       {
-        opened: () => events.opened(),
+        opened: () => {
+          this.#progressAtMs = performance.now();
+          this.#endTurn(proxiedConnection);
+          events.opened();
+        },
         closed: (reason) => {
           this.#open.delete(proxiedConnection);
+          this.#endTurn(proxiedConnection);
           events.closed(reason);
         },
       },
     );
     this.#open.set(proxiedConnection, memberId);
+    if (this.#waiting.size === 0) this.#progressAtMs = performance.now();
+    this.#waiting.set(proxiedConnection, memberId);
+    this.#startTurns();
     return proxiedConnection;
+  }
+
+  #endTurn(connection: ProxiedConnection): void {
+    this.#waiting.delete(connection);
+    if (this.#opening.delete(connection)) this.#startTurns();
+  }
+
+  #startTurns(): void {
+    const isStalled = performance.now() - this.#progressAtMs > QUEUE_STALL_MS;
+    for (const [connection, memberId] of this.#waiting) {
+      if (this.#opening.size >= MAX_OPENING) return;
+      this.#waiting.delete(connection);
+      if (!isStalled && connection.dial(this.#links, memberId)) this.#opening.add(connection);
+      else connection.close();
+    }
   }
 
   /** Closes all connections proxied to `memberId`, after the link to that member has gone down. */
@@ -84,7 +115,7 @@ class ProxiedConnection implements UpstreamConnection {
   /** Null until the other member is reached. */
   #upstream: Connection | null = null;
   readonly #events: UpstreamEvents;
-  readonly #timer: NodeJS.Timeout;
+  #timer: NodeJS.Timeout | undefined;
   /** Bytes received from the other member before relaying starts. */
   readonly #early = new ByteWriter();
   #state: 'opening' | 'opened' | 'passing' | 'closed' = 'opening';
@@ -97,11 +128,18 @@ class ProxiedConnection implements UpstreamConnection {
     this.#client = client;
     this.#introduction = introduction;
     this.#events = events;
+  }
+
+  /** Returns false if this connection or the link to the member has closed meanwhile. */
+  dial(links: PeerLinks, memberId: string): boolean {
+    if (this.#state === 'closed' || !links.dialFor(memberId, (result) => this.#dialed(result)))
+      return false;
     this.#timer = setTimeout(() => this.#fail('timed out'), OPENING_TIMEOUT_MS);
+    return true;
   }
 
   /** Introduces the client once the other member is reached. */
-  dialed(result: Stream | Error): void {
+  #dialed(result: Stream | Error): void {
     if (result instanceof Error) {
       this.#fail(result.message);
       return;
