@@ -85,7 +85,6 @@ export class KeyspaceCore {
   readonly staged: StagedKeys;
   /** Null without data tiering. */
   readonly tier: Tier | null;
-  readonly #savepoint: Savepoint;
   protected readonly strings: Strings;
   protected readonly watches = new Watches();
   protected readonly store: Store;
@@ -112,7 +111,6 @@ export class KeyspaceCore {
     this.#compaction = new Compaction(store);
     this.#applier = new EffectApplier(store, this.#types);
     this.staged = new StagedKeys(store, this.#applier);
-    this.#savepoint = new Savepoint(store, this.#undoRow);
   }
 
   /** The API of a value type. The APIs of the Redis types are also fields, which saves their commands this lookup. */
@@ -429,28 +427,14 @@ export class KeyspaceCore {
     return true;
   }
 
-  /** Sets a savepoint in the running execution unit. It lasts until {@link forgetSavepoint}. */
-  setSavepoint(): void {
-    this.#savepoint.set();
-  }
-
-  forgetSavepoint(): void {
-    this.#savepoint.forget();
+  /** Returns a savepoint that its owner can set in any execution unit. */
+  newSavepoint(): Savepoint {
+    return new Savepoint(this.store, this.#undoRow, () => this.rewinds++);
   }
 
   /** Memory that the open batch uses outside the arena, for its effects and undo rows. */
   get openBatchBytes(): number {
     return this.store.effects.length + this.store.undo.openRowBytes;
-  }
-
-  /** False if the changes since {@link setSavepoint} are too large for {@link rollBack}. */
-  get canRollBack(): boolean {
-    return this.#savepoint.canRollBack;
-  }
-
-  /** Reverts the running unit's changes since {@link setSavepoint}. Its batch must still be logged. */
-  rollBack(): void {
-    if (this.#savepoint.rollBack()) this.rewinds++;
   }
 
   readonly #undoRow = (bytes: Uint8Array, start: number, end: number): void => {

@@ -58,6 +58,9 @@ export interface KeyObserver {
 /** A power of two, large enough that ten thousand keys leave most groups empty. */
 const GROUPS = 65_536;
 
+/** The counts at a savepoint, for the keys that have changed since. */
+export type WatchMark = Map<WatchedKey, { readonly writes: number; readonly removals: number }>;
+
 export class Watches {
   readonly #watched = new Map<string, WatchedKey>();
   /** Listener counts by key hash. */
@@ -70,9 +73,8 @@ export class Watches {
   /** Replaced, never modified, so that a listener may be added or removed during a notification. */
   #changeListeners: readonly ChangeListener[] = [];
   #observer: KeyObserver | null = null;
-  #isMarked = false;
-  /** The counts at the mark, for the keys that have changed since. */
-  readonly #before = new Map<WatchedKey, { readonly writes: number; readonly removals: number }>();
+  /** The marks of the open savepoints, innermost last. */
+  readonly #marks: WatchMark[] = [];
 
   /** Listeners are notified in the order in which they were added. Adding one twice has no effect. */
   addChangeListener(listener: ChangeListener): void {
@@ -188,7 +190,7 @@ export class Watches {
     this.#notifyChanged(key);
     const watched = this.#watched.get(key);
     if (watched === undefined) return;
-    if (this.#isMarked) this.#keep(watched);
+    if (this.#marks.length > 0) this.#keep(watched);
     watched.writes++;
     this.#note(watched);
   }
@@ -199,7 +201,7 @@ export class Watches {
     this.#notifyChanged(key);
     const watched = this.#watched.get(key);
     if (watched === undefined) return;
-    if (this.#isMarked) this.#keep(watched);
+    if (this.#marks.length > 0) this.#keep(watched);
     watched.removals++;
     this.#note(watched);
   }
@@ -247,18 +249,19 @@ export class Watches {
   }
 
   /** Sets a savepoint to which {@link rollBack} can return, until {@link forgetMark} is called. */
-  mark(): void {
-    this.#isMarked = true;
+  mark(into: WatchMark): void {
+    if (into.size > 0) into.clear();
+    if (!this.#marks.includes(into)) this.#marks.push(into);
   }
 
-  forgetMark(): void {
-    this.#isMarked = false;
-    if (this.#before.size > 0) this.#before.clear();
+  forgetMark(mark: WatchMark): void {
+    if (this.#marks.at(-1) === mark) this.#marks.pop();
+    if (mark.size > 0) mark.clear();
   }
 
   /** Restores the change counts from the mark, so that rolled-back changes do not affect WATCH. */
-  rollBack(): void {
-    for (const [watched, { writes, removals }] of this.#before) {
+  rollBack(mark: WatchMark): void {
+    for (const [watched, { writes, removals }] of mark) {
       watched.writes = writes;
       watched.removals = removals;
     }
@@ -271,7 +274,7 @@ export class Watches {
 
   #keep(watched: WatchedKey): void {
     const { writes, removals } = watched;
-    if (!this.#before.has(watched)) this.#before.set(watched, { writes, removals });
+    for (const mark of this.#marks) if (!mark.has(watched)) mark.set(watched, { writes, removals });
   }
 
   #listen(key: string, hash: number): WatchedKey {

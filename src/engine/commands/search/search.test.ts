@@ -118,10 +118,11 @@ test('a flush drops the indexes only in standalone mode, and a rollback restores
   send('FLUSHALL');
   expect(send('FT._LIST')).toContain('docs');
   host.clusterMode = false;
-  host.keyspace.setSavepoint();
+  const savepoint = host.keyspace.newSavepoint();
+  savepoint.set();
   host.search.dropAll();
-  host.keyspace.rollBack();
-  host.keyspace.forgetSavepoint();
+  savepoint.rollBack();
+  savepoint.forget();
   expect(send('FT._LIST')).toContain('docs');
   send('FLUSHDB');
   expect(send('FT._LIST')).toBe('*0\r\n');

@@ -60,10 +60,11 @@ test('an index follows SWAPDB, FLUSHDB and their undo', () => {
 
 test('a rollback restores a document that a string replaced', () => {
   const harness = filled(1);
-  harness.keyspace.setSavepoint();
+  const savepoint = harness.keyspace.newSavepoint();
+  savepoint.set();
   harness.set('k0', 'string');
   expect(harness.keys('*')).toEqual([]);
-  harness.keyspace.rollBack();
+  savepoint.rollBack();
   expect(harness.keys('w0')).toEqual(['k0']);
 });
 

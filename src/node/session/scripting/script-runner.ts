@@ -17,6 +17,7 @@ import type { CommandEntry } from '#engine/commands/command-index.ts';
 import { checkPermissions, type DeniedAt } from '#engine/commands/permissions.ts';
 import type { KillOutcome, RunningScript } from '#engine/commands/scripting/scripts-port.ts';
 import { LuaEngine, type LuaHost, type LuaOutcome } from '#engine/lua/engine.ts';
+import type { Savepoint } from '#storage/keyspace/effects/savepoint.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
@@ -92,6 +93,7 @@ export class ScriptRunner implements LuaHost {
   failedRollback: string | null = null;
   readonly #admission: ScriptAdmission;
   readonly #budget: ScriptBudget;
+  readonly #savepoint: Savepoint;
   readonly #host: ScriptHost;
   readonly #runner: CommandRunner;
   readonly #args = new Arguments();
@@ -121,6 +123,7 @@ export class ScriptRunner implements LuaHost {
     this.reply = new ReplyWriter(Math.min(MAX_LIMIT_BYTES, host.limits.replyBytes));
     this.#admission = new ScriptAdmission(host);
     this.#budget = new ScriptBudget(host);
+    this.#savepoint = host.keyspace.newSavepoint();
   }
 
   /** The memory limit of an interpreter, in bytes. It depends on `maxmemory`. */
@@ -201,7 +204,7 @@ export class ScriptRunner implements LuaHost {
     this.#pushesBefore = session.inTransaction ? this.#host.pushes.undecidedCount : 0;
     this.#engineBytesAtStart = call.engine.bytes.length;
     this.#budget.start();
-    keyspace.setSavepoint();
+    this.#savepoint.set();
     this.#execute(call, args, firstKey, keys);
   }
 
@@ -325,8 +328,8 @@ export class ScriptRunner implements LuaHost {
 
   /** Rolls the script back and replies with the error. */
   #fail(error: string): void {
-    const { keyspace, pushes } = this.#host;
-    if (keyspace.canRollBack) keyspace.rollBack();
+    const { pushes } = this.#host;
+    if (this.#savepoint.canRollBack) this.#savepoint.rollBack();
     else this.failedRollback ??= error;
     pushes.cancel(this.#pushesBefore);
     this.#cleanUp();
@@ -334,7 +337,7 @@ export class ScriptRunner implements LuaHost {
   }
 
   #cleanUp(): void {
-    this.#host.keyspace.forgetSavepoint();
+    this.#savepoint.forget();
     const memory = this.#call?.called?.memory;
     if (memory !== undefined) memory.seenBatch = this.#runner.seenBatch;
     this.paused = false;

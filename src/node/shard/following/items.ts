@@ -2,16 +2,19 @@
 import { ByteReader, TruncatedError } from '#base/bytes.ts';
 import { FollowingRefusal } from '#storage/following/refusals.ts';
 import { ITEM_COMMANDS, ITEM_EFFECTS, malformedUnit } from '#storage/following/unit.ts';
+import type { Savepoint } from '#storage/keyspace/effects/savepoint.ts';
 import type { FollowingHost } from '#node/shard/clients/serving-view.ts';
 import { ReplicatedCommands } from './commands.ts';
 import { replicateEffects } from './effects.ts';
 
 export class ItemApplier {
   readonly #host: FollowingHost;
+  readonly #savepoint: Savepoint;
   #commands: ReplicatedCommands | null = null;
 
   constructor(host: FollowingHost) {
     this.#host = host;
+    this.#savepoint = host.keyspace.newSavepoint();
   }
 
   /** If an item does not fit, undoes all of them and throws a FollowingRefusal. */
@@ -29,7 +32,7 @@ export class ItemApplier {
       throw error;
     } finally {
       keyspace.isReplicating = false;
-      keyspace.forgetSavepoint();
+      this.#savepoint.forget();
     }
   }
 
@@ -48,19 +51,15 @@ export class ItemApplier {
   #setSavepoint(): () => void {
     const { keyspace, pushes, runner } = this.#host;
     const effectBytes = keyspace.effects.length;
-    const libraries = keyspace.libraries.all;
-    const scripts = keyspace.scripts.all;
-    keyspace.setSavepoint();
+    this.#savepoint.set();
     return () => {
       pushes.cancel(0);
-      if (!keyspace.canRollBack) {
+      if (!this.#savepoint.canRollBack) {
         keyspace.effects.length = effectBytes;
         this.#host.reloadKeyspace();
         return;
       }
-      keyspace.rollBack();
-      keyspace.libraries.rollBack(libraries);
-      keyspace.scripts.rollBack(scripts);
+      this.#savepoint.rollBack();
       runner.waker.databasesSwapped();
     };
   }

@@ -31,14 +31,15 @@ test.each([
     for (let i = random.below(60); i > 0; i--) changes.change();
     if (random.chance(0.1)) changes.expireAll();
     const effects = source.takeEffects();
-    primary.keyspace.setSavepoint();
+    const savepoint = primary.keyspace.newSavepoint();
+    savepoint.set();
     replicate(primary, effects);
-    if (random.chance(0.5) && primary.keyspace.canRollBack) {
-      primary.keyspace.rollBack();
+    if (random.chance(0.5) && savepoint.canRollBack) {
+      savepoint.rollBack();
       replicate(primary, effects);
       rollbacks++;
     }
-    primary.keyspace.forgetSavepoint();
+    savepoint.forget();
     const recorded = primary.takeEffects();
     replica.keyspace.apply(recorded, 0, recorded.length);
     const [expected, ...digests] = [source, primary, replica].map(({ keyspace }) =>

@@ -1,27 +1,43 @@
 /**
- * A point in the running execution unit to which the keyspace can be rolled back, used when a script is aborted.
- * Setting it costs only a few comparisons, so every script can have one.
+ * A point in the running execution unit to which the keyspace can be rolled back, used when a script or transaction is
+ * aborted. Setting it costs only a few comparisons, so each of them can have one. Savepoints can be nested.
  */
 import { NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
 import type { Store } from '#storage/keyspace/store.ts';
+import type { WatchMark } from '#storage/keyspace/watches.ts';
+import type { UndoMark } from './undo-log.ts';
 
 type SavepointStore = Pick<
   Store,
-  'effects' | 'forget' | 'indexCatalog' | 'recording' | 'undo' | 'snapshotScan' | 'watches'
+  | 'effects'
+  | 'forget'
+  | 'indexCatalog'
+  | 'libraries'
+  | 'scripts'
+  | 'recording'
+  | 'undo'
+  | 'snapshotScan'
+  | 'watches'
 >;
 
 export class Savepoint {
   readonly #store: SavepointStore;
   readonly #undoRow: (bytes: Uint8Array, start: number, end: number) => void;
+  readonly #onRewound: () => void;
+  readonly #undoMark: UndoMark = { rows: 0, kept: 0, losses: 0 };
+  readonly #watchMark: WatchMark = new Map();
   #effectBytes = 0;
-  /** A script changes the catalog if it flushes a standalone cluster. */
+  #libraries = NO_LIBRARIES;
+  #scripts = NO_LIBRARIES;
   #indexCatalog = NO_LIBRARIES;
 
   /** @param undoRow applies a row of the undo log */
   constructor(
     store: SavepointStore,
     undoRow: (bytes: Uint8Array, start: number, end: number) => void,
+    onRewound: () => void,
   ) {
+    this.#onRewound = onRewound;
     this.#store = store;
     this.#undoRow = undoRow;
   }
@@ -29,36 +45,40 @@ export class Savepoint {
   /** Sets the savepoint at the current state. Call {@link forget} when it is no longer needed. */
   set(): void {
     const { undo, watches, effects } = this.#store;
-    undo.mark();
-    watches.mark();
+    undo.mark(this.#undoMark);
+    watches.mark(this.#watchMark);
     this.#effectBytes = effects.length;
+    this.#libraries = this.#store.libraries.all;
+    this.#scripts = this.#store.scripts.all;
     this.#indexCatalog = this.#store.indexCatalog.all;
   }
 
   forget(): void {
-    this.#store.watches.forgetMark();
+    this.#store.watches.forgetMark(this.#watchMark);
   }
 
   /** False if the changes since the savepoint were too large to record for undo. */
   get canRollBack(): boolean {
-    return this.#store.undo.possible;
+    return this.#store.undo.reaches(this.#undoMark);
   }
 
   /**
-   * Rolls back to the savepoint and returns true if anything had changed. Hazards and the unit's awaited batch remain,
+   * Rolls back to the savepoint. Hazards and the unit's awaited batch remain,
    * so the open batch must be logged even if it is now empty.
    */
-  rollBack(): boolean {
+  rollBack(): void {
     const store = this.#store;
-    if (store.effects.length === this.#effectBytes) return false;
+    if (store.effects.length === this.#effectBytes) return;
     store.snapshotScan.abandon();
     store.recording = false;
-    store.undo.takeMarked(this.#undoRow);
+    store.undo.takeMarked(this.#undoMark, this.#undoRow);
     store.recording = true;
     store.effects.length = this.#effectBytes;
     store.forget();
     store.indexCatalog.rollBack(this.#indexCatalog);
-    store.watches.rollBack();
-    return true;
+    store.libraries.rollBack(this.#libraries);
+    store.scripts.rollBack(this.#scripts);
+    store.watches.rollBack(this.#watchMark);
+    this.#onRewound();
   }
 }

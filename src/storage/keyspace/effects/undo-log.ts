@@ -8,8 +8,8 @@
  * its end, newest row first. If a change is too expensive to record, its whole batch becomes not undoable. Reverting
  * such a batch requires rebuilding the keyspace from the log.
  *
- * One position in the open batch (the one that is collecting changes) can be marked as a savepoint, so that an aborted
- * script can be rolled back. If the batch is already not undoable at that time, the changes after the savepoint form a
+ * A position in the open batch (the one that is collecting changes) can be marked as a savepoint, so that an aborted
+ * unit can be rolled back. If the batch is already not undoable at that time, the changes after the savepoint form a
  * separate section with the same batch number, which can still be undone.
  *
  * Invariants: batch numbers never decrease and the last batch is the open one; a kept record is in no key index.
@@ -66,6 +66,13 @@ interface Batch {
   undoable: boolean;
 }
 
+/** The row bytes and the number of kept records that the open batch had at a savepoint. */
+export interface UndoMark {
+  rows: number;
+  kept: number;
+  losses: number;
+}
+
 export class UndoLog {
   /** True while the open batch can still be undone. */
   possible = true;
@@ -88,9 +95,8 @@ export class UndoLog {
   #parts: DroppedPart[] = [];
   /** The uncommitted batches. The last one is open. */
   #batches: Batch[] = [{ number: 1, rowStart: 0, keptStart: 0, undoable: true }];
-  /** The row bytes and the number of kept records that the open batch had at the mark. */
-  #markedRows = 0;
-  #markedKept = 0;
+  /** Counts the times that the open batch became not undoable. */
+  #losses = 0;
 
   constructor(receiver: KeptReceiver) {
     this.#receiver = receiver;
@@ -202,6 +208,7 @@ export class UndoLog {
   markNotUndoable(): void {
     const open = this.#batches[this.#batches.length - 1];
     open.undoable = false;
+    this.#losses = (this.#losses + 1) | 0;
     this.possible = false;
     this.#writer.length = open.rowStart;
   }
@@ -249,18 +256,23 @@ export class UndoLog {
     else this.#reset(afterNumber + 1);
   }
 
-  /** Sets a savepoint. Later changes in the open batch can be undone separately while {@link possible} is true. */
-  mark(): void {
+  /** Sets a savepoint. Later changes in the open batch can be undone separately while {@link reaches} is true. */
+  mark(into: UndoMark): void {
     if (!this.possible) this.#pushOpen(this.#batches[this.#batches.length - 1].number);
     const { rowStart, keptStart } = this.#batches[this.#batches.length - 1];
-    this.#markedRows = this.#writer.length - rowStart;
-    this.#markedKept = this.#keptEnd - keptStart;
+    into.rows = this.#writer.length - rowStart;
+    into.kept = this.#keptEnd - keptStart;
+    into.losses = this.#losses;
+  }
+
+  reaches({ losses }: UndoMark): boolean {
+    return losses === this.#losses;
   }
 
   /** Like {@link takeRows}, for the rows after the mark. */
-  takeMarked(apply: RowVisitor): void {
+  takeMarked({ rows, kept }: UndoMark, apply: RowVisitor): void {
     const { rowStart, keptStart } = this.#batches[this.#batches.length - 1];
-    this.#takeFrom(rowStart + this.#markedRows, keptStart + this.#markedKept, apply);
+    this.#takeFrom(rowStart + rows, keptStart + kept, apply);
   }
 
   #takeFrom(rowStart: number, keptStart: number, apply: RowVisitor): void {

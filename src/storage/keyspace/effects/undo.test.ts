@@ -90,7 +90,8 @@ for (const [seed, keys, elements] of [
       change(30);
       const dump = driver.describeAll();
       const before = [state(driver), dump, keyspace.effects.length];
-      keyspace.setSavepoint();
+      const savepoint = keyspace.newSavepoint();
+      savepoint.set();
       const watched = [...dump.keys()].map((key) => keyspace.watch(utf8(key), 0, key.length));
       change(60);
       // Background work that runs while a script is paused.
@@ -98,15 +99,15 @@ for (const [seed, keys, elements] of [
       keyspace.freeSlice(random.below(50));
       keyspace.compactSlice(random.below(50));
       const after = [state(driver), driver.describeAll(), keyspace.effects.length];
-      const reachable = keyspace.canRollBack;
-      if (reachable) keyspace.rollBack();
+      const reachable = savepoint.canRollBack;
+      if (reachable) savepoint.rollBack();
       const now = [state(driver), driver.describeAll(), keyspace.effects.length];
       expect({ round, now }).toEqual({ round, now: reachable ? before : after });
       const changed = watched.filter((token) => keyspace.changedSince(token));
       expect(reachable ? changed : []).toEqual([]);
       rollbacks += reachable ? 1 : 0;
       for (const token of watched) keyspace.unwatch(token);
-      keyspace.forgetSavepoint();
+      savepoint.forget();
       changes.adopt();
       change(10);
       const atEnd = [state(driver), driver.describeAll()];
@@ -126,13 +127,14 @@ test('a savepoint works if it is set after a change that cannot be undone, but n
   driver.hashSet('h', 'f', 'x'.repeat(5000));
   driver.hashSet('h', 'f', 'y'.repeat(5000));
   const before = state(driver);
-  keyspace.setSavepoint();
+  const savepoint = keyspace.newSavepoint();
+  savepoint.set();
   driver.hashSet('h', 'g', '1');
-  expect(keyspace.canRollBack).toBe(true);
-  keyspace.rollBack();
+  expect(savepoint.canRollBack).toBe(true);
+  savepoint.rollBack();
   expect(state(driver)).toEqual(before);
   driver.hashSet('h', 'f', '1');
-  expect(keyspace.canRollBack).toBe(false);
+  expect(savepoint.canRollBack).toBe(false);
 });
 
 test('W6: undo refuses a batch that is not undoable, but still reverts later batches', () => {

@@ -42,10 +42,11 @@ class Migration {
     for (let i = random.below(most); i > 0; i--) changes.change();
     if (random.chance(0.1)) changes.expireAll();
     if (random.chance(0.05)) {
-      keyspace.setSavepoint();
+      const savepoint = keyspace.newSavepoint();
+      savepoint.set();
       for (let i = random.below(most); i > 0; i--) changes.change();
-      if (keyspace.canRollBack) keyspace.rollBack();
-      keyspace.forgetSavepoint();
+      if (savepoint.canRollBack) savepoint.rollBack();
+      savepoint.forget();
       changes.adopt();
     }
     if (random.chance(0.3)) keyspace.nowMs += random.below(40);
