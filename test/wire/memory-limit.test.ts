@@ -343,9 +343,12 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
 
   test('the most data that a member accepts is loaded again after a restart', async () => {
     const client = await logIn();
-    const sets = pipeline(100, (i) => ['SETRANGE', `grown:${i}`, 15 * MIB, 'x']);
-    const { tail } = await client.exchange(transaction(sets));
-    expect(tail).toContain('-OOM ');
+    const grow = async (count: number): Promise<string> => {
+      const sets = pipeline(count, (i) => ['SETRANGE', `grown:${i}`, 15 * MIB, 'x']);
+      return (await client.exchange(transaction(sets))).tail;
+    };
+    expect(await grow(100)).toMatch(/-EXECABORT .* OOM /);
+    for (let count = 9; (await grow(count)).includes('-EXECABORT'); ) count--;
     const primary = (await cluster.primaryOf('0001')) ?? '';
     const { digest } = await cluster.digestOf(primary);
     for (const { name } of cluster.members()) expect(cluster.restartsOf(name)).toBe(0);

@@ -23,6 +23,17 @@ const RUN_IN_MULTI: ReadonlySet<string> = new Set([
   'reset',
 ]);
 
+/** Commands that change keys before they know whether their reply fits. All others ask `replyIsLost` first. */
+const NEED_SAVEPOINT: ReadonlySet<string> = new Set([
+  'bitfield',
+  'exec',
+  'hgetex',
+  'spop',
+  'xautoclaim',
+  'xclaim',
+  'xreadgroup',
+]);
+
 /** Commands allowed on a subscribed RESP2 connection. */
 const IN_SUBSCRIBED_MODE: ReadonlySet<string> = new Set([
   'ping',
@@ -101,6 +112,7 @@ export class CommandEntry {
   /** Runs immediately inside MULTI instead of being queued. */
   readonly runsInMulti: boolean;
   readonly isExec: boolean;
+  readonly needsSavepoint: boolean;
   /** Allowed on a subscribed RESP2 connection. */
   readonly inSubscribedMode: boolean;
   readonly hasKeys: boolean;
@@ -159,6 +171,7 @@ export class CommandEntry {
     this.withoutAuth = flags.has('no_auth');
     this.inMulti = !flags.has('no_multi');
     this.runsInMulti = container === null && RUN_IN_MULTI.has(spec.name);
+    this.needsSavepoint = NEED_SAVEPOINT.has(this.fullName);
     this.isExec = container === null && spec.name === 'exec';
     this.inSubscribedMode = container === null && IN_SUBSCRIBED_MODE.has(spec.name);
     this.hasKeys = spec.keys.length > 0;

@@ -126,7 +126,7 @@ export function mayWrite(context: CommandContext, growthBytes: number, effectByt
  */
 export function mayGrow(context: CommandContext): boolean {
   if (remainingGrowthBytes(context) > 0) return true;
-  context.reply.error(ERRORS.outOfMemory);
+  context.reply.limitError(ERRORS.outOfMemory);
   return false;
 }
 
@@ -143,10 +143,10 @@ export function remainingGrowthBytes({ keyspace, node, session }: Context): numb
 
 /**
  * Returns true if the reply is too large to send, in which case the command must not remove or deliver the elements in
- * it. A transaction always runs to completion.
+ * it. Nobody reads the reply of a replicated command.
  */
-export function replyIsLost({ reply, session }: CommandContext): boolean {
-  return reply.overflowed && !session.inTransaction;
+export function replyIsLost({ keyspace, reply }: CommandContext): boolean {
+  return reply.overflowed && !keyspace.isReplicating;
 }
 
 /** Size of the effects on `count` elements with `bytes` of content, in the key in argument `keyAt`. */

@@ -63,7 +63,7 @@ export interface LuaFunction {
 
 /**
  * The result of a run. A reply is available unless the run is 'paused'. It is an error reply if the run 'failed', or if
- * it failed after the memory limit had refused an allocation ('out-of-memory').
+ * it failed after the memory limit had refused an allocation or the reply ('out-of-memory').
  */
 export type LuaOutcome = 'done' | 'failed' | 'paused' | 'out-of-memory';
 

@@ -105,16 +105,9 @@ test('the commands of a transaction cannot together exceed maxmemory by more tha
   const { host, client } = start();
   client.send('MULTI');
   for (let i = 0; i < 10; i++) client.send('SETRANGE', `new${i}`, 100 * KIB, 'x');
-  expect(client.send('EXEC').match(/^-OOM/gm)).toHaveLength(9);
+  expect(client.send('EXEC')).toMatch(/^-EXECABORT .* OOM/);
+  expect(client.send('EXISTS', 'new0')).toBe(':0\r\n');
   expect(host.keyspace.memoryBytes).toBeLessThan(host.node.settings.maxmemoryBytes + 128 * KIB);
-});
-
-test('a transaction that has written and whose reply is too large ends its connection', () => {
-  const { host, client } = start();
-  for (const words of [['MULTI'], ['DEL', 'small'], ['LRANGE', 'list', 0, -1]])
-    client.send(...words);
-  expect([client.send('EXEC'), client.connection.state]).toEqual(['', 'destroyed']);
-  expect(host.connect().send('EXISTS', 'small')).toBe(':0\r\n');
 });
 
 /** A list and a set whose names were accepted before the limit was lowered. */

@@ -14,6 +14,7 @@
  */
 import { MicrosecondClock, withinMillisecond } from '#base/microsecond-clock.ts';
 import type { CommandEntry } from '#engine/commands/command-index.ts';
+import type { Savepoint } from '#storage/keyspace/effects/savepoint.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from './connection/pending-replies.ts';
 import type { ShardState, UnitBoundaries } from './host.ts';
@@ -38,10 +39,13 @@ export class ExecutionUnit {
   readonly #keyspace: Keyspace;
   /** The length of the recorded effects when the unit began. */
   #effectsBefore = 0;
+  /** The start of the unit, if its command has `needsSavepoint`. */
+  readonly #savepoint: Savepoint;
 
   constructor(host: UnitHost) {
     this.#host = host;
     this.#keyspace = host.keyspace;
+    this.#savepoint = host.keyspace.newSavepoint();
     this.#clock = new MicrosecondClock(host.clock);
   }
 
@@ -53,6 +57,7 @@ export class ExecutionUnit {
     if (this.timeIsOld) this.#host.refreshTime();
     this.timeIsOld = false;
     this.#host.beginUnit();
+    if (entry.needsSavepoint) this.#savepoint.set();
   }
 
   /** The result of TIME within this unit. Its millisecond is the one by which the unit's keys expire. */
@@ -73,6 +78,10 @@ export class ExecutionUnit {
    */
   finishReply(session: Session, entry: CommandEntry, from: number): number {
     const { output } = session;
+    if (entry.needsSavepoint) {
+      if (output.writer.overflowed) this.rollBack();
+      this.#savepoint.forget();
+    }
     const awaited = entry.touchesKeyspace
       ? this.#awaitedBatch(session)
       : this.#ownWrites(session, entry);
@@ -80,6 +89,13 @@ export class ExecutionUnit {
     if (output.writer.overflowed) session.overflow(from, awaited, this.#hasWritten(entry));
     else if (session.blockedCommand === null) output.finish(from, awaited);
     return awaited;
+  }
+
+  /** Reverts a unit whose command has `needsSavepoint`, and drops its pushes. */
+  rollBack(): void {
+    if (this.#savepoint.canRollBack) this.#savepoint.rollBack();
+    else this.discard();
+    this.#host.pushes.cancel(0);
   }
 
   /** Drops the unit's effects and pushes. The host then reloads the keyspace, which still has the changes. */

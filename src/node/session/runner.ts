@@ -5,6 +5,7 @@
  *
  * All sessions of a member share one runner, so commands run one at a time.
  */
+import { text } from '#base/bytes.ts';
 import { PatternTooCostlyError } from '#base/glob.ts';
 import { invariant } from '#base/invariant.ts';
 import type { BlockedCommand } from '#engine/commands/blocked-command.ts';
@@ -76,6 +77,10 @@ function errorLineOf(error: unknown, { fullName }: CommandEntry, host: RunnerHos
   if (error instanceof KeyNotAdmittedError) return ERRORS.keyNotAdmitted(fullName);
   if (error instanceof PatternTooCostlyError) return ERRORS.patternTooCostly;
   throw error;
+}
+
+function execAbort(error: string): string {
+  return `EXECABORT Transaction discarded because of: ${error}`;
 }
 
 export class Runner implements CommandContext {
@@ -187,7 +192,7 @@ export class Runner implements CommandContext {
     this.#unit.discard();
     if (this.session.ended) return;
     this.reply.truncate(from);
-    this.reply.error(entry.isExec ? `EXECABORT Transaction discarded because of: ${error}` : error);
+    this.reply.error(entry.isExec ? execAbort(error) : error);
   }
 
   #pause(session: Session, entry: CommandEntry, args: Arguments): void {
@@ -315,13 +320,50 @@ export class Runner implements CommandContext {
     const { entries } = transaction;
     const { tier } = this.keyspace;
     const loadsBefore = tier === null ? 0 : tier.blockingLoads;
+    const from = reply.length;
+    const { database } = session;
+    let isReadOnly: boolean | null = null;
     reply.array(entries.length);
     for (let at = 0; at < entries.length; at++) {
+      const errorAt = reply.length;
       this.args = transaction.argsAt(at);
+      this.forgetExceeded(reply);
       this.#callQueued(session, entries[at], tier !== null && tier.blockingLoads !== loadsBefore);
+      if (!this.hasExceededBudget(reply)) continue;
+      isReadOnly ??= !transaction.writes && !transaction.mayReplicate;
+      if (isReadOnly) continue;
+      this.#abortTransaction(from, errorAt);
+      session.select(database);
+      break;
     }
     this.args = args;
     transaction.close();
+  }
+
+  forgetExceeded(reply: ReplyWriter): void {
+    this.session.exceededLimits = false;
+    reply.exceededLimit = null;
+  }
+
+  /** True if the command since {@link forgetExceeded} has failed on a limit that Redis does not have. */
+  hasExceededBudget(reply: ReplyWriter): boolean {
+    return reply.overflowed || reply.exceededLimit === 'budget' || this.session.exceededLimits;
+  }
+
+  /** Replaces the reply at `from` with the error at `errorAt`. Applications do not expect EXEC to run in part. */
+  #abortTransaction(from: number, errorAt: number): void {
+    const { reply, session } = this;
+    const error = reply.overflowed
+      ? MEMORY_ERRORS.reply(reply.maxBytes)
+      : text(reply.bytes, errorAt + 1, reply.length - 2);
+    reply.overflowed = false;
+    reply.replaceWithError(from, execAbort(error));
+    if (this.scripts.failedRollback === null) this.#unit.rollBack();
+    // The client would not know that it has subscribed.
+    if (session.output.ordersPushes) session.closeAfterReply();
+    if (!session.transaction.entries.some(({ name }) => name === 'swapdb')) return;
+    for (const { transaction } of this.#host.sessions.values()) transaction.swapUndone();
+    this.waker.databasesSwapped();
   }
 
   /**
@@ -340,7 +382,7 @@ export class Runner implements CommandContext {
     }
     const refusal = entry.isWrite ? unitRefusal(this, entry.denyOom || hasLoaded) : null;
     if (refusal !== null) {
-      this.reply.error(refusal);
+      this.reply.limitError(refusal);
       this.#host.statistics.rejected[entry.id]++;
       return;
     }
@@ -447,7 +489,8 @@ export class Runner implements CommandContext {
     } catch (error) {
       const line = errorLineOf(error, entry, this.#host);
       reply.truncate(from);
-      reply.error(line);
+      if (error instanceof LoadRefusedError) reply.limitError(line);
+      else reply.error(line);
     } finally {
       // A script survives a stack overflow inside a command that it calls.
       keyspace.admitted.end();

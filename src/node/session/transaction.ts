@@ -123,6 +123,11 @@ export class Transaction {
     this.watchBytes = 0;
   }
 
+  /** A SWAPDB was rolled back, so the watched keys may be those of another database. */
+  swapUndone(): void {
+    this.#swapped ||= this.#watched.size > 0;
+  }
+
   /** Like {@link anyModified}, but ignores expiry and records no hazard. For CLIENT LIST. */
   isOutdated(keyspace: Keyspace): boolean {
     return this.#swapped || this.#watched.values().some((token) => keyspace.changedSince(token));

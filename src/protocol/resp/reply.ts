@@ -46,6 +46,9 @@ const PRINTABLE_ASCII = /^[ -~]*$/;
 
 const scratch = new Uint8Array(64);
 
+/** Redis has the same parameters, but no memory budget. */
+type Limit = 'budget' | 'parameter';
+
 export class ReplyWriter {
   bytes = new Uint8Array(INITIAL_BYTES);
   length = 0;
@@ -54,8 +57,8 @@ export class ReplyWriter {
    * must discard that reply.
    */
   overflowed = false;
-  /** {@link limitError} was called since the buffer was cleared. */
-  hasLimitError = false;
+  /** The limit of the last {@link limitError} since the buffer was cleared. */
+  exceededLimit: Limit | null = null;
   /** The connection's protocol; HELLO changes it. */
   protocol: 2 | 3 = 2;
   /** The limit of {@link length}. */
@@ -78,7 +81,7 @@ export class ReplyWriter {
   clear(): void {
     this.length = 0;
     this.overflowed = false;
-    this.hasLimitError = false;
+    this.exceededLimit = null;
     if (this.bytes.length > this.#keptBytes) this.#use(new Uint8Array(INITIAL_BYTES));
   }
 
@@ -157,8 +160,8 @@ export class ReplyWriter {
   }
 
   /** An error that a member with higher limits would not return. A following shard retries such a command. */
-  limitError(text: string): void {
-    this.hasLimitError = true;
+  limitError(text: string, limit: Limit = 'budget'): void {
+    this.exceededLimit = limit;
     this.error(text);
   }
 

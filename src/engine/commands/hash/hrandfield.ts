@@ -62,7 +62,9 @@ function replyFields(context: CommandContext, count: number, withValues: boolean
   }
   if (replies < hashes.size * SPARSE_SAMPLE_FRACTION) replyFew(context, replies, withValues);
   else replyMany(context, replies, withValues);
-  if (drawn.overflowed) reply.replaceWithError(from, ERRORS.resultTooLarge);
+  if (!drawn.overflowed) return;
+  reply.truncate(from);
+  reply.limitError(ERRORS.resultTooLarge);
   drawn.release();
 }
 

@@ -8,6 +8,7 @@ import {
 import { raiseShrunk } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { findList } from './find-list.ts';
+import { replyIsLost } from '#engine/commands/memory-limits.ts';
 
 function blockingPop(context: CommandContext, atHead: boolean): void {
   const end = context.args.count - 1;
@@ -37,6 +38,7 @@ function popFirst(context: CommandContext, atHead: boolean): boolean {
     reply.bulk(given.bytes, given.start(keyAt), given.end(keyAt));
     lists.seek(atHead ? 0 : lists.size - 1);
     reply.bulkRange(lists.element);
+    if (replyIsLost(context)) return true;
     lists.pop(bytes, start, end, atHead);
     raiseShrunk(context, atHead ? 'lpop' : 'rpop', keyAt);
     return true;

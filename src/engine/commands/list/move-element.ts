@@ -3,6 +3,7 @@ import { sameKey } from '#engine/commands/generic/move-key.ts';
 import { raise, raiseShrunk } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { findList } from './find-list.ts';
+import { replyIsLost } from '#engine/commands/memory-limits.ts';
 
 /**
  * Moves an element from the list in argument 1 to the list in argument 2. Returns true after writing a reply, which may
@@ -26,6 +27,8 @@ export function moveElement(context: CommandContext, fromHead: boolean, toHead: 
   lists.seek(fromHead ? 0 : size - 1);
   scratch.clear();
   scratch.raw(element.bytes, element.start, element.end);
+  reply.bulk(scratch.bytes, 0, scratch.length);
+  if (replyIsLost(context)) return true;
   const toStart = args.start(2);
   const toEnd = args.end(2);
   if (!same) {
@@ -42,6 +45,5 @@ export function moveElement(context: CommandContext, fromHead: boolean, toHead: 
   }
   raise(context, toHead ? 'lpush' : 'rpush', 2);
   raiseShrunk(context, fromHead ? 'lpop' : 'rpop');
-  reply.bulk(scratch.bytes, 0, scratch.length);
   return true;
 }

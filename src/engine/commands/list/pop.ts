@@ -40,6 +40,7 @@ function popElement(context: CommandContext, atHead: boolean): void {
   const { lists } = keyspace;
   lists.seek(atHead ? 0 : lists.size - 1);
   reply.bulkRange(lists.element);
+  if (replyIsLost(context)) return;
   lists.pop(args.bytes, args.start(1), args.end(1), atHead);
   raiseShrunk(context, atHead ? 'lpop' : 'rpop');
 }

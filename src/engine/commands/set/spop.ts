@@ -62,13 +62,15 @@ function popMembers(context: CommandContext): void {
 }
 
 /** Pops one random member of the most recently found set, which must not be empty. */
-function popMember({ args, keyspace, reply }: CommandContext): void {
+function popMember(context: CommandContext): void {
+  const { args, keyspace, reply } = context;
   const { random, scratch, sets } = keyspace;
   const { member } = sets;
   sets.random(random);
   scratch.clear();
   scratch.raw(member.bytes, member.start, member.end);
   reply.bulk(scratch.bytes, 0, scratch.length);
+  if (replyIsLost(context)) return;
   sets.remove(args.bytes, args.start(1), args.end(1), scratch.bytes, 0, scratch.length);
 }
 

@@ -80,7 +80,9 @@ function replyFew(context: CommandContext, count: number): void {
     sets.random(random);
     if (drawn.add(member.bytes, member.start, member.end)) reply.bulkRange(member);
   }
-  if (drawn.overflowed) reply.replaceWithError(from, ERRORS.resultTooLarge);
+  if (!drawn.overflowed) return;
+  reply.truncate(from);
+  reply.limitError(ERRORS.resultTooLarge);
   drawn.release();
 }
 

@@ -3,6 +3,7 @@ import { KEY, oneKey, stringCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { findString, replyValue } from './find-string.ts';
+import { replyIsLost } from '#engine/commands/memory-limits.ts';
 
 function run(context: CommandContext): void {
   const { args, keyspace, reply } = context;
@@ -14,6 +15,7 @@ function run(context: CommandContext): void {
     return;
   }
   replyValue(context);
+  if (replyIsLost(context)) return;
   keyspace.delete(args.bytes, args.start(1), args.end(1));
   raise(context, 'del');
 }

@@ -7,6 +7,7 @@ import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findString, replyValue } from './find-string.ts';
 import { readSetOptions, type SetOptions } from './set-options.ts';
+import { replyIsLost } from '#engine/commands/memory-limits.ts';
 
 function run(context: CommandContext): void {
   const options = readSetOptions(context.args, 2, 'getex');
@@ -27,11 +28,11 @@ function replyAndChangeExpiry(context: CommandContext, options: SetOptions): voi
     const expiresAtMs = readTime(context, options.timeAt, form, 'getex', true);
     if (expiresAtMs === undefined) return;
     replyValue(context);
-    expireAt(context, expiresAtMs);
+    if (!replyIsLost(context)) expireAt(context, expiresAtMs);
     return;
   }
   replyValue(context);
-  if (!options.persist || keyspace.expiresAtMs === 0) return;
+  if (!options.persist || keyspace.expiresAtMs === 0 || replyIsLost(context)) return;
   keyspace.setExpiry(args.bytes, args.start(1), args.end(1), 0);
   raise(context, 'persist');
 }

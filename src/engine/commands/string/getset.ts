@@ -3,6 +3,7 @@ import { KEY, oneKey, stringCommand } from '#engine/commands/define.ts';
 import { raise } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { findString, replyValue, setToArgument } from './find-string.ts';
+import { replyIsLost } from '#engine/commands/memory-limits.ts';
 
 function run(context: CommandContext): void {
   context.keyspace.countsLookUps = true;
@@ -10,6 +11,7 @@ function run(context: CommandContext): void {
   if (found === 'refused') return;
   if (found === 'found') replyValue(context);
   else context.reply.null();
+  if (replyIsLost(context)) return;
   setToArgument(context, 1, 2, 0);
   raise(context, 'set');
 }

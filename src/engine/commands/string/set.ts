@@ -8,6 +8,7 @@ import { ERRORS } from '#protocol/resp/errors.ts';
 import { findString, replyValue, setToArgument } from './find-string.ts';
 import { readSetOptions } from './set-options.ts';
 import { meetsCondition, type ValueCondition, wantsDifference } from './value-condition.ts';
+import { replyIsLost } from '#engine/commands/memory-limits.ts';
 
 function run(context: CommandContext): void {
   runSet(context, 'set');
@@ -44,6 +45,7 @@ export function runSet(context: CommandContext, form: 'set' | 'set with comparis
     isThere = found === 'found';
     if (isThere) replyValue(context);
     else reply.null();
+    if (replyIsLost(context)) return;
   } else {
     isThere = keyspace.findKey(args.bytes, args.start(1), args.end(1)) !== 'none';
   }

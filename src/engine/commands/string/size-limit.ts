@@ -13,7 +13,7 @@ export const MAX_STRING_BYTES = 512 * 1024 * 1024;
 export function sizeAllowed(context: CommandContext, end: number, oldLength: number): boolean {
   const { node, reply, session } = context;
   if (end > node.settings.maxStringBytes) {
-    reply.limitError(ERRORS.stringTooLong);
+    reply.limitError(ERRORS.stringTooLong, 'parameter');
     return false;
   }
   if (end <= oldLength) return true;

@@ -309,9 +309,10 @@ static int proceed(int arguments) {
     put_failure(L);
   }
   leave(status);
-  end_reply();
+  int fits = end_reply();
   /* A script that caught the memory error also leaves a full heap, in which nothing could be compiled. */
   if (starved) lua_gc(state, LUA_GCCOLLECT, 0);
+  if (!fits) return OUT_OF_MEMORY;
   if (status == 0) return DONE;
   return starved ? OUT_OF_MEMORY : FAILED;
 }

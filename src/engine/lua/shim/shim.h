@@ -64,7 +64,7 @@ void put_value(lua_State *L, int protocol);
 /* Writes a one-line error: `-` followed by the text. */
 void put_error(const char *text, size_t length);
 /* Ends the reply. A reply that exceeds the size limit is replaced with an error. */
-void end_reply(void);
+int end_reply(void);
 /* Pushes the reply that the host left in the `border` buffer. */
 void push_reply(lua_State *L);
 /* Writes the decimal digits of `value` so that they end just before `end`. Returns their start. */

@@ -97,10 +97,12 @@ static void put_bulk(const char *bytes, size_t length) {
 
 void put_error(const char *text, size_t length) { put_line('-', text, length); }
 
-void end_reply(void) {
-  if (!too_long) return;
+/* Returns 0 if the reply was too long and is now an error. */
+int end_reply(void) {
+  if (!too_long) return 1;
   begin_reply(client_protocol, most_bytes);
   put_error("ERR not enough memory for the reply", 35);
+  return 0;
 }
 
 /* Pushes a field of the table on top of the stack if it has the given `type`; otherwise pushes nothing. */

@@ -237,14 +237,9 @@ test('a transaction that reads and deletes cold values keeps only a limited amou
   client.send('EXEC');
   expect(host.keyspace.heldBytes).toBeLessThan(maxHeldBytes(residentBytes) + 2 * overshootBytes);
   host.commit();
-  const replies = client.connection.take().split('\r\n');
-  const count = (reply: string): number => replies.filter((line) => line === reply).length;
-  const deleted = count(':1');
-  // No key is deleted after its read was refused.
-  expect(count(':200000')).toBeGreaterThanOrEqual(deleted);
-  expect(count(':200000') + deleted + count(`-${ERRORS.outOfMemory}`)).toBe(2 * keys.length);
+  expect(client.connection.take()).toMatch(/^-EXECABORT .* OOM/);
   host.durable = false;
-  expect(client.send('DEL', ...keys)).toBe(`:${keys.length - deleted}\r\n`);
+  expect(client.send('DEL', ...keys)).toBe(`:${keys.length}\r\n`);
 });
 
 test('if memory and the tier are full, cold reads get an error, and hot reads and deletes work', () => {

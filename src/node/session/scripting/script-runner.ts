@@ -19,7 +19,7 @@ import type { KillOutcome, RunningScript } from '#engine/commands/scripting/scri
 import { LuaEngine, type LuaHost, type LuaOutcome } from '#engine/lua/engine.ts';
 import type { Savepoint } from '#storage/keyspace/effects/savepoint.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
-import { ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
 import {
   isAfter72,
@@ -46,6 +46,8 @@ interface CommandRunner {
   readonly reply: ReplyWriter;
   readonly seenBatch: number;
   callWithin(entry: CommandEntry, args: Arguments, reply: ReplyWriter): void;
+  forgetExceeded(reply: ReplyWriter): void;
+  hasExceededBudget(reply: ReplyWriter): boolean;
 }
 
 /** An interpreter may use one eighth of `maxmemory`, clamped to these bounds. It does not count toward `maxmemory`. */
@@ -109,6 +111,8 @@ export class ScriptRunner implements LuaHost {
   #endedWith: string | null = null;
   /** SCRIPT KILL or FUNCTION KILL has set {@link #endedWith}. */
   #isKilled = false;
+  /** The script or its last command has exceeded the memory budget. */
+  #hasExceeded = false;
   /** The number of pushes from earlier commands in the same EXEC. */
   #pushesBefore = 0;
   /** The state of the keyspace when the script was paused. */
@@ -148,6 +152,7 @@ export class ScriptRunner implements LuaHost {
   /** Call on each tick of the member. */
   ticked(): void {
     this.#budget.ticked();
+    this.reply.maxBytes = Math.min(this.limitBytes, this.#host.limits.replyBytes);
     this.#collectGarbage();
   }
 
@@ -200,6 +205,7 @@ export class ScriptRunner implements LuaHost {
     }
     this.#endedWith = null;
     this.#isKilled = false;
+    this.#hasExceeded = false;
     this.#mayPause = !session.inTransaction;
     this.#pushesBefore = session.inTransaction ? this.#host.pushes.undecidedCount : 0;
     this.#engineBytesAtStart = call.engine.bytes.length;
@@ -286,6 +292,7 @@ export class ScriptRunner implements LuaHost {
       return;
     }
     this.#releaseMemory(call, outcome);
+    this.#hasExceeded ||= outcome === 'out-of-memory';
     if (this.#endedWith !== null) {
       // After a kill the interpreter's error also names the script and the line, as in Redis.
       this.#fail(this.#isKilled ? errorOf(engine) : this.#endedWith);
@@ -299,8 +306,16 @@ export class ScriptRunner implements LuaHost {
     if (this.#repeatsError(engine)) {
       this.#host.statistics.uncountError(errorCode(engine.bytes, engine.replyStart));
     }
-    this.#cleanUp();
     reply.raw(engine.bytes, engine.replyStart, engine.replyEnd);
+    if (reply.overflowed && this.#budget.hasWritten) {
+      reply.overflowed = false;
+      this.#hasExceeded = true;
+      this.#fail(MEMORY_ERRORS.reply(reply.maxBytes));
+      return;
+    }
+    // A script that returns has handled the error.
+    if (outcome === 'done') this.#hasExceeded = false;
+    this.#cleanUp();
   }
 
   /**
@@ -316,6 +331,7 @@ export class ScriptRunner implements LuaHost {
 
   #endAsTooLarge(): void {
     this.end(ERRORS.scriptTooLarge);
+    this.#hasExceeded = true;
     this.#leftGarbage = true;
   }
 
@@ -342,6 +358,8 @@ export class ScriptRunner implements LuaHost {
     if (memory !== undefined) memory.seenBatch = this.#runner.seenBatch;
     this.paused = false;
     this.#session?.select(this.#database);
+    // An enclosing transaction reads this.
+    if (this.#session !== null) this.#session.exceededLimits = this.#hasExceeded;
     this.#call = null;
     this.#session = null;
     this.#lastError = NO_ERROR;
@@ -372,7 +390,7 @@ export class ScriptRunner implements LuaHost {
     const { tier } = this.#host.keyspace;
     const loadsBefore = tier === null ? 0 : tier.blockingLoads;
     const { session } = this.#runner;
-    session.exceededLimits = false;
+    this.#runner.forgetExceeded(reply);
     const refusal =
       this.#session === null
         ? ERRORS.notFromScript
@@ -390,15 +408,16 @@ export class ScriptRunner implements LuaHost {
     }
     if (reply.bytes[0] === MINUS) {
       this.#lastError = reply.bytes.slice(0, Math.min(reply.length - 2, LARGE_REPLY_BYTES));
-      // The command itself refused to exceed the limits. Earlier writes are rolled back as if the script had exceeded
-      // them.
-      if (session.exceededLimits && this.#budget.hasWritten) this.#endAsTooLarge();
     }
     const isLarge = reply.length > LARGE_REPLY_BYTES;
     if (reply.overflowed || (isLarge && reply.length > this.limitBytes)) {
       reply.clear();
-      reply.error(ERRORS.replyTooLargeForScript);
+      reply.limitError(ERRORS.replyTooLargeForScript);
+      if (this.#budget.hasWritten) this.end(ERRORS.replyTooLargeForScript);
     }
+    // Earlier writes are rolled back as if the script itself had exceeded the limits.
+    this.#hasExceeded = this.#runner.hasExceededBudget(reply);
+    if (this.#hasExceeded && this.#budget.hasWritten) this.#endAsTooLarge();
     const pushedBytes = pushes.madeBytes - pushedBefore;
     if ((entry.isWrite || pushedBytes > 0) && !this.#budget.checkMemory(entry, pushedBytes)) {
       this.#endAsTooLarge();

@@ -121,11 +121,11 @@ export class ReplicatedCommands {
   }
 
   #failure(entry: CommandEntry, args: Arguments): FollowingRefusal {
-    const { bytes, length, hasLimitError } = this.#reply;
+    const { bytes, length, exceededLimit } = this.#reply;
     const error = latin1(bytes, 1, Math.min(length - 2, MAX_ERROR_BYTES));
     if (errorCode(bytes, 0) === 'OOM') return new FollowingRefusal('OutOfMemory', error);
     if (this.#session.exceededLimits) return writeTooLarge(this.#host);
-    if (hasLimitError) return new FollowingRefusal('TooLarge', error);
+    if (exceededLimit !== null) return new FollowingRefusal('TooLarge', error);
     // The message reaches the cluster's status, so it must not quote a value.
     return refusal(args, error.replace(/'.*/s, '…'), this.#shownKeys(entry, args));
   }
