@@ -26,7 +26,13 @@ export function evictionRules(settings: ServerSettings): EvictionRules {
  * lowered. 0 means no limit.
  */
 export function evictOver(keyspace: Keyspace, limitBytes: number, clock: Clock): void {
-  if (limitBytes === 0 || keyspace.eviction.isOff || keyspace.memoryBytes <= limitBytes) return;
+  if (
+    limitBytes === 0 ||
+    keyspace.eviction.isOff ||
+    keyspace.eviction.isDeferred ||
+    keyspace.memoryBytes <= limitBytes
+  )
+    return;
   const endMs = clock.monotonicMs() + MAX_MS;
   while (keyspace.evictSlice(limitBytes, KEYS_IN_A_STEP)) {
     if (keyspace.memoryBytes <= limitBytes || clock.monotonicMs() >= endMs) return;

@@ -129,6 +129,11 @@ export class WriteGate implements WriteRules {
     return keyspace.needsCompaction || (tiering !== null && tiering.delaysWrites);
   }
 
+  /** Commands that need memory must wait until flushed keys are freed, which can take until the end of a snapshot. */
+  get delaysGrowth(): boolean {
+    return this.#member.keyspace.awaitsDroppedKeys && this.#member.state === 'primary';
+  }
+
   allows(writer: Writer, nowMs = this.#host.turnMs): boolean {
     if (!this.#member.serves) return false;
     for (const blocker of WAITS_FOR[writer]) if (this.#has(blocker, nowMs)) return false;

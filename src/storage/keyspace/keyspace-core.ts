@@ -287,6 +287,11 @@ export class KeyspaceCore {
     return this.#compaction.isUrgent;
   }
 
+  /** See `MemoryUse.awaitsDroppedKeys`. */
+  get awaitsDroppedKeys(): boolean {
+    return this.store.memory.awaitsDroppedKeys(this.limitBytes);
+  }
+
   /** See `LazyFree.counts`. */
   get lazyFreeCounts(): { readonly pending: number; freed: number } {
     return this.store.lazyFree.counts;

@@ -3,6 +3,7 @@
  * paused scripts and memory pressure. Keeps the sessions whose commands are parked until they may be retried.
  */
 import type { CommandEntry } from '#engine/commands/command-index.ts';
+import { growsMemory } from '#node/session/checks.ts';
 import type { Refusal } from '#node/session/host.ts';
 import type { Session } from '#node/session/session.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
@@ -29,6 +30,8 @@ export class Routing {
   readonly #routes: Routes;
   readonly #migrations: RoutingMember['slotMigration']['migrations'];
   readonly #parked = new Set<Session>();
+  /** Separate, because reads and deletions must not wait as long as these. */
+  readonly #awaitingMemory = new Set<Session>();
 
   constructor(member: RoutingMember, host: RoutingHost, routes: Routes) {
     this.#member = member;
@@ -53,7 +56,19 @@ export class Routing {
     if (refusal === null && host.runner.holdsCommands) refusal = PARK;
     if (refusal === null && changes && host.gate.delaysChanges) refusal = PARK;
     if (refusal === PARK) this.#parked.add(session);
-    return refusal;
+    if (refusal !== null || !changes || !host.gate.delaysGrowth) return refusal;
+    const { transaction } = session;
+    if (!growsMemory(entry, transaction) && !(entry.isExec ? transaction : entry).mayReplicate)
+      return null;
+    this.#awaitingMemory.add(session);
+    return PARK;
+  }
+
+  /** Call it at each tick. */
+  checkMemory(): void {
+    if (this.#awaitingMemory.size === 0 || this.#host.gate.delaysGrowth) return;
+    for (const session of this.#awaitingMemory) this.#parked.add(session);
+    this.#awaitingMemory.clear();
   }
 
   /** See `Router.routeToPrimary`. */
@@ -89,6 +104,7 @@ export class Routing {
 
   forget(session: Session): void {
     this.#parked.delete(session);
+    this.#awaitingMemory.delete(session);
   }
 
   #routeByRole(slot: number, write: boolean, session: Session): Refusal | null {

@@ -212,6 +212,7 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     this.runner.coldKeys?.tick(nowMs);
     this.scripts.tick();
     updateMemoryLimits(this);
+    this.#routing.checkMemory();
     this.pushes.tick(nowMs);
     this.proxying.tick(nowMs);
     this.gate.measureDisks(this.#ports.disk.freeBytes);

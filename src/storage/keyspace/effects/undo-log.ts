@@ -48,6 +48,8 @@ export interface DroppedPart {
   readonly due: { readonly record: number; readonly timeMs: number }[];
   /** Approximate arena bytes of the dropped keys. */
   deadBytes: number;
+  /** `deadBytes` assumes that the keys have the average size, and can be far off until they are measured. */
+  isEstimate: boolean;
 }
 
 /** Frees kept data once its batch is committed. */

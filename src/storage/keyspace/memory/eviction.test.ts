@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import { Prng } from '#base/prng.ts';
+import { Collector } from '#storage/keyspace/testing/collector.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { EVICTION_POLICIES, type EvictionPolicy } from './eviction.ts';
 
@@ -152,4 +154,37 @@ test('a hash with only field expiry is not volatile', () => {
   keyspace.hashes.setUntil(key, 0, 4, key, 0, 4, 1_500_000_000, key, 0, 4);
   expect(keyspace.evictSlice(0, Infinity)).toBe(false);
   expect(keyspace.size).toBe(KEYS / 2 + 1);
+});
+
+const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
+
+test(`dropped keys of any size cause no eviction while a snapshot holds them (SEED=${SEED})`, () => {
+  const random = new Prng(SEED);
+  for (let round = 0; round < 10; round++) {
+    const driver = filled('allkeys-lru');
+    const { keyspace } = driver;
+    const slot = keyspace.slotOf(Uint8Array.of(0x7a), 0, 1);
+    const kept = KEYS - keyspace.countKeysInSlot(slot);
+    const liveBytes = keyspace.memoryBytes;
+    const limitBytes = liveBytes * 1.2;
+    const count = 1 + random.below(300);
+    for (let i = 0; i < count; i++) driver.set(`{z}${i}`, 'v'.repeat(2_000_000 / count));
+    keyspace.snapshotScan.begin(new Collector());
+    keyspace.dropSlot(slot);
+    keyspace.evictFor(limitBytes);
+    keyspace.committed(keyspace.openBatch++);
+    do keyspace.evictFor(limitBytes);
+    while (keyspace.freeSlice(1 + random.below(50)));
+    keyspace.evictFor(limitBytes);
+    expect(keyspace.size).toBe(kept);
+    expect(keyspace.memoryBytes / liveBytes).toBeCloseTo(1, 1);
+
+    keyspace.limitBytes = limitBytes;
+    expect(keyspace.awaitsDroppedKeys).toBe(true);
+    keyspace.snapshotScan.abandon();
+    while (keyspace.freeSlice(1000));
+    expect(keyspace.awaitsDroppedKeys).toBe(false);
+    keyspace.evictFor(liveBytes / 2);
+    expect(keyspace.size).toBeLessThan(kept);
+  }
 });

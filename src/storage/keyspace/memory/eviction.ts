@@ -124,10 +124,16 @@ export class Eviction {
   /** Evicts up to `maxKeys` keys, until usage is at most `limitBytes`. Returns false if no key is evictable. */
   slice(limitBytes: number, maxKeys: number): boolean {
     const { memory } = this.#store;
+    if (this.isDeferred) return this.hasCandidates;
     for (let left = maxKeys; left > 0 && memory.exceeds(limitBytes); left--) {
       if (!this.#evictOne()) return false;
     }
     return true;
+  }
+
+  /** Only live data may cause an eviction, and its size is unknown until dropped keys have been measured. */
+  get isDeferred(): boolean {
+    return this.#store.memory.isEstimate;
   }
 
   #evictOne(): boolean {

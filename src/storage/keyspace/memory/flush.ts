@@ -48,9 +48,23 @@ function detachAll(store: Store): void {
 }
 
 /** Describes a whole key index as a dropped part. */
-function partOf({ openBatch: number }: Store, index: SlotIndex, deadBytes: number): DroppedPart {
+function partOf(store: Store, index: SlotIndex, deadBytes: number): DroppedPart {
+  const { openBatch: number, memory, stagedIndex } = store;
+  const isEstimate = memory.isEstimate || stagedIndex !== null;
   const { roots: root, counts, expiring, coldBytes, heap } = index;
-  return { number, index, first: 0, root, counts, expiring, coldBytes, heap, due: [], deadBytes };
+  return {
+    number,
+    index,
+    first: 0,
+    root,
+    counts,
+    expiring,
+    coldBytes,
+    heap,
+    due: [],
+    deadBytes,
+    isEstimate,
+  };
 }
 
 /** Deletes all keys of the slot, which becomes a hazard as a whole; returns how many there were. */
@@ -175,6 +189,7 @@ function detachTables(
     heap,
     due: [],
     deadBytes,
+    isEstimate: true,
   };
 }
 

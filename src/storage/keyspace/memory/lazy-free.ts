@@ -21,13 +21,12 @@ import { TABLE_ROOT_UNITS } from '#storage/keyspace/slot-index.ts';
 import type { LargeValues } from '#storage/keyspace/transfer/large-values.ts';
 import type { Values } from '#storage/keyspace/values.ts';
 import type { ExpiryHeap } from './expiry-heap.ts';
+import { EMPTY_SLOTS_PER_UNIT, PartMeter } from './part-meter.ts';
 
 /** A collection with at most this many elements is freed immediately. */
 const FREED_AT_ONCE = 64;
 /** Opening a table costs about as much as this many entries. */
 const TABLE_COST = 4;
-/** Skipping this many empty slots costs one unit of the budget. */
-const EMPTY_SLOTS_PER_UNIT = 16;
 
 interface DeadCollection {
   readonly type: CollectionType;
@@ -45,6 +44,7 @@ interface LazyFreeStore {
   /** It has separate cursors for measuring, which iterates over collections. */
   readonly reader: { readonly values: Values };
   readonly large: LargeValues;
+  readonly memory: { ofHotKey(record: number): number };
   readonly tier: { release(stub: number): void } | null;
 }
 
@@ -64,6 +64,9 @@ export class LazyFree implements KeptReceiver {
   /** The sum of their estimated sizes. */
   #collectionBytes = 0;
   readonly #parts: DroppedPart[] = [];
+  /** Those of the parts whose size is an estimate. They are measured before any part is freed further. */
+  readonly #unmeasured: DroppedPart[] = [];
+  readonly #meter: PartMeter;
   /** The number of keys that each part had when it was queued. */
   readonly #partKeys: number[] = [];
   /** Progress in the first part: the slot, and the cursor of the pass that frees the values. */
@@ -80,6 +83,15 @@ export class LazyFree implements KeptReceiver {
     this.#arena = store.arena;
     this.#table = store.table;
     this.#values = store.values;
+    this.#meter = new PartMeter(store.table, (record) => store.memory.ofHotKey(record));
+  }
+
+  get hasParts(): boolean {
+    return this.#parts.length > 0;
+  }
+
+  get hasEstimate(): boolean {
+    return this.#unmeasured.length > 0;
   }
 
   get empty(): boolean {
@@ -108,6 +120,7 @@ export class LazyFree implements KeptReceiver {
     if (part.index !== null) part.heap.use = 'dead';
     const keys = part.counts.reduce((sum, count) => sum + count, 0);
     this.#parts.push(part);
+    if (part.isEstimate) this.#unmeasured.push(part);
     this.#partKeys.push(keys);
     this.counts.pending += keys;
   }
@@ -133,6 +146,7 @@ export class LazyFree implements KeptReceiver {
     this.#collections.length = 0;
     this.#collectionBytes = 0;
     this.#parts.length = 0;
+    this.#unmeasured.length = 0;
     this.#partKeys.length = 0;
     this.#countFreed(this.counts.pending);
     this.#startPart();
@@ -141,6 +155,11 @@ export class LazyFree implements KeptReceiver {
   /** Frees about `budget` elements or records. Returns true if more can be freed. */
   freeSlice(budget: number): boolean {
     let left = budget;
+    while (this.hasEstimate) {
+      left = this.#meter.measure(this.#unmeasured[0], left);
+      if (this.#unmeasured[0].isEstimate) return true;
+      this.#unmeasured.shift();
+    }
     const collections = this.#collections;
     while (left > 0 && collections.length > 0) {
       const last = collections[collections.length - 1];

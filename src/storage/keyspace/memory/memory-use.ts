@@ -10,6 +10,7 @@
  */
 import { CHUNK_BYTES } from '#storage/data/arena-chunks.ts';
 import type { Arena } from '#storage/data/arena.ts';
+import type { UndoLog } from '#storage/keyspace/effects/undo-log.ts';
 import type { CollectionType } from '#storage/keyspace/record.ts';
 import type { Records } from '#storage/keyspace/records.ts';
 import type { SlotIndex } from '#storage/keyspace/slot-index.ts';
@@ -62,8 +63,8 @@ interface MemoryStore {
   readonly index: SlotIndex;
   readonly stagedIndex: SlotIndex | null;
   readonly libraries: { readonly bytes: number };
-  readonly lazyFree: Pick<LazyFree, 'deadBytes' | 'freeSlice'>;
-  readonly undo: { readonly deadBytes: number };
+  readonly lazyFree: Pick<LazyFree, 'deadBytes' | 'freeSlice' | 'hasEstimate' | 'hasParts'>;
+  readonly undo: Pick<UndoLog, 'deadBytes' | 'parts'>;
   readonly large: { readonly deadBytes: number };
 }
 
@@ -138,6 +139,23 @@ export class MemoryUse {
     return lazyFree.deadBytes + undo.deadBytes + large.deadBytes;
   }
 
+  /** True while the size of dropped keys is a guess, so that {@link usedBytes} may include much deleted data. */
+  get isEstimate(): boolean {
+    const { lazyFree, undo } = this.#store;
+    for (const part of undo.parts) if (part.isEstimate) return true;
+    return lazyFree.hasEstimate;
+  }
+
+  /** True if dropped keys leave no memory for new data until their commit, or the end of a snapshot, frees them. */
+  awaitsDroppedKeys(residentLimitBytes: number): boolean {
+    const { lazyFree, undo, tier } = this.#store;
+    if (residentLimitBytes < MIN_LIMIT_BYTES || (!lazyFree.hasParts && undo.parts.length === 0))
+      return false;
+    const limitBytes = tier?.limitBytes ?? residentLimitBytes;
+    const maxBytes = limitBytes * (1 + DEAD_SHARE);
+    return this.heldBytes > maxBytes && (this.isEstimate || this.usedBytes <= maxBytes);
+  }
+
   /** Bytes of live keys and values. */
   get usedBytes(): number {
     return Math.max(0, this.heldBytes - this.deadBytes);
@@ -202,6 +220,11 @@ export class MemoryUse {
     if (!records.isCollection(record)) return own;
     const type = records.typeOf(record) as CollectionType;
     return own + reader.values.memoryBytes(type, records.rootOf(record));
+  }
+
+  /** Like {@link ofRecord}, with the key's share of the index. */
+  ofHotKey(record: number): number {
+    return this.ofRecord(record) + INDEX_BYTES;
   }
 
   /** Like {@link ofRecord}, but counts a cold value at its loaded size. */
