@@ -27,7 +27,32 @@ describe.each(ROLES)('at the %s', { timeout: 120_000 }, (role) => {
     expect(new Set(replies)).toEqual(new Set([':60']));
   });
 
-  test('a client that writes ten times as many is closed and counted', async () => {
+  test('a transaction reads and deletes a list of 55 MB', async () => {
+    const client = await (await connectorTo(role))();
+    await client.exchange(
+      Array(55).fill(encode('RPUSH', 'events', ...Array(1000).fill('e'.repeat(1000)))),
+    );
+    const { bytes, tail } = await client.exchange([
+      Buffer.from('MULTI\r\nLRANGE events 0 -1\r\nDEL events\r\nEXEC\r\n'),
+    ]);
+    expect(tail.slice(-5)).toBe('e\r\n:1');
+    expect(bytes).toBeGreaterThan(55_000_000);
+  });
+
+  test('a script deletes 150,000 keys', async () => {
+    const client = await (await connectorTo(role))();
+    const prefix = 'a-queue-with-a-long-name:';
+    for (let first = 0; first < 150_000; first += 5000) {
+      const ids = Array.from({ length: 5000 }, (_, at) => `${first + at}`.padStart(36, '0'));
+      await client.call('MSET', ...ids.flatMap((id) => [prefix + id, 1]));
+      await client.call('ZADD', 'done', ...ids.flatMap((id) => [0, id]));
+    }
+    const script = `for _, id in ipairs(redis.call('ZRANGE', 'done', 0, -2)) do redis.call('DEL', ARGV[1] .. id) end
+      return redis.call('ZREMRANGEBYRANK', 'done', 0, -2)`;
+    expect(await client.call('EVAL', script, 0, prefix)).toBe(':149999');
+  });
+
+  test('a client that writes five million commands before it reads is closed and counted', async () => {
     const observer = await (await connectorTo('primary'))();
     const closed = async () =>
       Number(

@@ -38,7 +38,7 @@ const SMALL_BYTES = 64 * 1024;
 
 /** The copies of a log record or an intermediate result that exist while buffers grow and entries are sent. */
 const COPIES = 3;
-const MAX_BUFFER_BYTES = 1 << 30;
+export const MAX_BUFFER_BYTES = 1 << 30;
 
 /**
  * Raises the limit on a log record or an intermediate result by a share of the `maxmemory` that keys are not using.

@@ -52,7 +52,7 @@ const REPLY_COPIES = 2.5;
 const INPUT_MARGIN = 1 / 8;
 /** The parts of the unused `maxmemory` that clients may borrow: in all, and for buffers. */
 const BORROWED_SHARE = 3 / 4;
-const BORROWED_BUFFER_SHARE = 1 / 4;
+export const BORROWED_BUFFER_SHARE = 1 / 4;
 
 export function connectionBytes({ tls }: Pick<ClientConnection, 'tls'>): number {
   return tls ? TLS_CONNECTION_BYTES : PLAINTEXT_CONNECTION_BYTES;

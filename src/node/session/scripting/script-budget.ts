@@ -8,10 +8,11 @@
  * wait for the next tick.
  *
  * Memory: a script's effects and messages stay in memory at least until it ends, even if it only overwrites or deletes
- * keys. `writeBytes` limits their size, and `overshootBytes` limits how far the script may exceed `maxmemory`, even
- * with the flag `allow-oom`.
+ * keys. `writeBytes` and the unused memory limit their size, and `overshootBytes` limits how far the script may exceed
+ * `maxmemory`, even with the flag `allow-oom`.
  */
 import type { CommandEntry } from '#engine/commands/command-index.ts';
+import { withUnusedMemory } from '#engine/commands/memory-limits.ts';
 import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
 import type { ShardState } from '#node/session/host.ts';
 
@@ -108,7 +109,9 @@ export class ScriptBudget {
     // A message is copied several times on its way into a push.
     this.#extraBytes += 4 * pushedBytes + (isFlush ? FLUSH_BYTES : COMMAND_BYTES);
     // The buffers of the batch grow by doubling.
-    if (2 * keyspace.openBatchBytes + this.#extraBytes > limits.writeBytes) return false;
+    const bytes = 2 * keyspace.openBatchBytes + this.#extraBytes;
+    if (bytes > limits.writeBytes && bytes > withUnusedMemory(limits.writeBytes, keyspace))
+      return false;
     const { heldBytes } = keyspace;
     const atStart = this.#heldBytesAtStart;
     const limitBytes = node.settings.residentLimitBytes;

@@ -1,5 +1,9 @@
 /** Applies the current parameters and memory limits to the client-serving side of a member. */
-import type { ClientMemoryLimits } from '#node/session/connection/client-memory.ts';
+import {
+  type ClientMemoryLimits,
+  BORROWED_BUFFER_SHARE,
+} from '#node/session/connection/client-memory.ts';
+import { MAX_BUFFER_BYTES, withUnusedMemory } from '#engine/commands/memory-limits.ts';
 import { commandLimitsOf, memberBudget } from '#node/shard/configure.ts';
 import { evictionRules } from '#node/shard/eviction.ts';
 import type { MemberLimits } from '#node/shard/options.ts';
@@ -63,8 +67,15 @@ export function updateMemoryLimits(host: SettingsHost): void {
     0,
     host.settings.residentLimitBytes - clientMemory.borrowedBytes,
   );
-  replies.maxBytes = Math.min(budget.replyBytes, clientMemory.affordableReplyBytes);
-  const replyBytes = replies.maxBytes;
+  const { keyspace } = host;
+  const borrowedBytes = Math.floor(keyspace.unusedBytes * BORROWED_BUFFER_SHARE);
+  replies.maxBytes = Math.min(
+    budget.replyBytes + borrowedBytes,
+    clientMemory.affordableReplyBytes,
+    MAX_BUFFER_BYTES,
+  );
+  keyspace.maxUndoBytes = Math.floor(withUnusedMemory(budget.writeBytes, keyspace) / 2);
+  const replyBytes = Math.min(budget.replyBytes, replies.maxBytes);
   if (replyBytes !== host.limits.replyBytes) host.limits = { ...host.limits, replyBytes };
   relays.maxBytes = Math.min(
     budget.valueBytes / 2,
