@@ -47,10 +47,16 @@ export async function gather(
   return whole;
 }
 
+/**
+ * The memory for further buffers, which all uploads of the process share. Each upload always gets its first buffer,
+ * because waiting for another upload could stall the snapshot that it reads.
+ */
+let spareBytes = 72 << 20;
+
 export interface Sending {
   readonly size: ObjectSize;
   readonly pieceBytes: number;
-  /** The number of buffers of `pieceBytes`, which bounds the memory usage. */
+  /** The most buffers of `pieceBytes`. Large pieces get fewer. */
   readonly buffers: number;
   /** Sends one chunk, numbered from 0. The buffer is not reused until the promise settles. */
   readonly send: (piece: Buffer, number: number, signal: AbortSignal) => Promise<void>;
@@ -65,8 +71,9 @@ export async function sendInPieces(
   const aborting = new AbortController();
   let made = 0;
   const nextBuffer = async (): Promise<Buffer> => {
-    const oldest = made < buffers ? undefined : inFlight.shift();
+    const oldest = made < buffers && pieceBytes <= spareBytes ? undefined : inFlight.shift();
     if (oldest !== undefined) return await oldest;
+    if (made > 0) spareBytes -= pieceBytes;
     made += 1;
     return Buffer.allocUnsafeSlow(pieceBytes);
   };
@@ -84,5 +91,7 @@ export async function sendInPieces(
     aborting.abort();
     await Promise.allSettled(inFlight);
     throw error;
+  } finally {
+    spareBytes += Math.max(0, made - 1) * pieceBytes;
   }
 }
