@@ -142,3 +142,14 @@ test('a transaction may use an uncommitted catalog, and its reply waits for the 
   host.commit();
   expect(client.connection.take()).toContain('new');
 });
+
+test.each(['usb\\-c', 'a\\.b\\@c', 'plain'])(
+  'the word %s matches the same in PARAMS as in the query',
+  (word) => {
+    const { send } = start();
+    send('FT.CREATE words PREFIX 1 word: SCHEMA t TEXT');
+    send(`HSET word:1 t ${word}`);
+    for (const query of [`@t:${word}`, '@t:$p', '@t:$p*'])
+      expect(send(`FT.SEARCH words ${query} PARAMS 2 p ${word} DIALECT 2`)).toContain('word:1');
+  },
+);

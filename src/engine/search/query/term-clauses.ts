@@ -38,10 +38,10 @@ function readAffixed(
 ): Pattern | string {
   if (scanner.sees("w'")) return readWildcards(scanner, normalize);
   const hasLeadingStar = scanner.accept('*');
-  const text = normalize(
-    scanner.parameter() ??
-      withoutEscapes(scanner.match(QUOTED)?.[1] ?? scanner.require(literal, 'a term')[0]),
-  );
+  const parameter = scanner.parameter();
+  const given = parameter ?? scanner.match(QUOTED)?.[1] ?? scanner.require(literal, 'a term')[0];
+  // Text loses its escapes when it is indexed, and a tag does not.
+  const text = normalize(parameter !== null && literal === TAG ? given : withoutEscapes(given));
   const hasTrailingStar = scanner.match(ATTACHED_STAR) !== null;
   if (!hasLeadingStar && !hasTrailingStar) return text;
   checkPatternLength(scanner, text);
