@@ -136,6 +136,22 @@ test('XNACK leaves an entry without a consumer, also after DUMP and RESTORE', ()
   expect(shown[1]).toMatch(/^\*1\r/);
 });
 
+test.each([
+  'XREADGROUP GROUP g NAME STREAMS s >',
+  'XCLAIM s g NAME 0 1',
+  'XAUTOCLAIM s g NAME 0 0',
+  'XGROUP DELCONSUMER s g NAME',
+])('%s refuses the owner of released entries', (line) => {
+  const client = connect('7.3');
+  sendAll(client, `${THREE_PENDING};XNACK s g FAIL IDS 1 2;XADD s 4 f v`);
+  const [before, reply, after] = sendAll(
+    client,
+    `DUMP s;${line.replace('NAME', RELEASED_OWNER)};DUMP s`,
+  );
+  expect(reply).toMatch(/^-ERR .* is reserved/);
+  expect(after).toBe(before);
+});
+
 test('XADD with DELREF adds nothing if its trimming would exceed the limit on a write', () => {
   const host = hostOf('7.3');
   const client = host.connect();

@@ -200,6 +200,8 @@ export const ERRORS = {
     'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.',
   groupNeedsKey:
     'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.',
+  reservedConsumer: (name: string): string =>
+    `ERR the consumer name ${name} is reserved; use another name`,
   groupExists: 'BUSYGROUP Consumer Group name already exists',
   entriesReadNegative: 'ERR value for ENTRIESREAD must be positive or -1',
   noSuchGroup: (group: string, key: string): string =>

@@ -3,9 +3,15 @@
  * changes.
  */
 import { isAtLeast } from '#base/engine-version.ts';
-import { MAX_DELIVERY_COUNT } from '#storage/data/stream/delivery.ts';
+import {
+  MAX_DELIVERY_COUNT,
+  RELEASED_OWNER,
+  RELEASED_OWNER_BYTES,
+} from '#storage/data/stream/delivery.ts';
 import { raise } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
+import { equalBytes } from '#base/bytes.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 
 /**
  * Selects the consumer named by argument `nameAt` in the current group of the key in argument `keyAt`, creating it if
@@ -24,6 +30,24 @@ export function useConsumer(context: CommandContext, keyAt: number, nameAt: numb
   } else {
     groups.sawConsumer(nowMs);
   }
+}
+
+/** Writes an error and returns false if argument `nameAt` names the owner of released entries. */
+export function mayNameConsumer(
+  { args, keyspace, reply }: CommandContext,
+  nameAt: number,
+): boolean {
+  const isReserved = equalBytes(
+    RELEASED_OWNER_BYTES,
+    0,
+    RELEASED_OWNER.length,
+    args.bytes,
+    args.start(nameAt),
+    args.end(nameAt),
+  );
+  if (!isReserved || keyspace.isReplicating) return true;
+  reply.error(ERRORS.reservedConsumer(RELEASED_OWNER));
+  return false;
 }
 
 /** True if entries that were trimmed before a group read them count as read, and not as lag. */

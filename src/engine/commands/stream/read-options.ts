@@ -3,6 +3,7 @@ import { timeoutArgument } from '#engine/commands/blocked-command.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
+import { mayNameConsumer } from './consumers.ts';
 
 /** Returns the index of the first key, or -1. A group or a consumer can be named `STREAMS`. */
 export function firstStreamKey(args: Arguments): number {
@@ -82,6 +83,7 @@ export class ReadOptions {
     }
     if (more > 1 && args.equalsIgnoreCase(at, 'GROUP')) {
       if (!forGroup) return refuse(context, ERRORS.onlyForGroups('GROUP'));
+      if (!mayNameConsumer(context, at + 2)) return -1;
       this.groupAt = at + 1;
       return at + 3;
     }

@@ -4,7 +4,13 @@ import { mayGrow } from '#engine/commands/memory-limits.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { incremented, isIdleFor, maxPendingChanges, useConsumer } from './consumers.ts';
+import {
+  incremented,
+  isIdleFor,
+  maxPendingChanges,
+  useConsumer,
+  mayNameConsumer,
+} from './consumers.ts';
 import { readRangeStart, replyId } from './id-argument.ts';
 import { findGroupOfKey, replyEntry } from './replies.ts';
 
@@ -44,6 +50,7 @@ function run(context: CommandContext): void {
     }
   }
   if (!findGroupOfKey(context) || !mayGrow(context)) return;
+  if (!mayNameConsumer(context, 3)) return;
   useConsumer(context, 1, 3);
   claim(context, Math.min(count, maxPendingChanges(context, 1, 2)), minIdleMs, onlyIds);
 }

@@ -5,7 +5,7 @@ import { mayGrow } from '#engine/commands/memory-limits.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { isIdleFor, maxPendingChanges, useConsumer } from './consumers.ts';
+import { isIdleFor, maxPendingChanges, useConsumer, mayNameConsumer } from './consumers.ts';
 import { parseId, readId, replyId } from './id-argument.ts';
 import { findGroupOfKey, replyEntry } from './replies.ts';
 
@@ -76,6 +76,8 @@ function run(context: CommandContext): void {
   let idsEnd = 5;
   while (idsEnd < args.count && parseId(args, idsEnd, id)) idsEnd++;
   if (!options.read(context, idsEnd)) return;
+  // `holdfast copy` recreates a released entry with FORCE.
+  if (!options.force && !mayNameConsumer(context, 3)) return;
   if (idsEnd - 5 > maxPendingChanges(context, 1, 2)) {
     reply.limitError(ERRORS.tooManyForKey);
     return;

@@ -7,6 +7,7 @@ import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { isCharacter, readId, readOpenId } from './id-argument.ts';
 import { findGroup, findStream } from './replies.ts';
+import { mayNameConsumer } from './consumers.ts';
 
 const DOLLAR = 0x24;
 
@@ -125,7 +126,7 @@ function runCreateConsumer(context: CommandContext): void {
 
 function runDeleteConsumer(context: CommandContext): void {
   const { args, keyspace, reply } = context;
-  if (!findExistingGroup(context)) return;
+  if (!findExistingGroup(context) || !mayNameConsumer(context, 4)) return;
   const { bytes } = args;
   let pending = 0;
   if (keyspace.streamGroups.findConsumer(bytes, args.start(4), args.end(4))) {
