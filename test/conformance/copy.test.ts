@@ -256,6 +256,14 @@ test('a large value is copied and compared in pieces', async () => {
   expect(await compareEndpoints(source.readOnly, target.readOnly)).toMatchObject({ different: 1 });
 });
 
+test('a list is copied although MEMORY USAGE reports a fraction of its size', async () => {
+  await source.admin.rpush('uneven', ...Array(20_000).keys());
+  await source.admin.rpush('uneven', ...Array.from({ length: 600 }, () => randomBytes(60_000)));
+  expect(await source.admin.memory('USAGE', 'uneven')).toBeLessThan(8 << 20);
+  expect(await copy()).toMatchObject(COMPLETE);
+  expect(await target.admin.llen('uneven')).toBe(20_600);
+});
+
 test('a live copy through Sentinel survives lost connections, and keeps unrelated keys', async () => {
   const sentinel = await startSentinel('redis-server', source);
   onTestFinished(() => sentinel.stop());

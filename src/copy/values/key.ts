@@ -134,7 +134,10 @@ export async function copyKey(transfer: Transfer, protection: Protection): Promi
   const valueType = TYPES.get(type);
   const dumpBytes = valueType === BLOOM_FILTER ? await fullBytesOf(source) : sizeBytes;
   const isSmall = dumpBytes <= MAX_DUMP_BYTES;
-  if ((isSmall || valueType === undefined) && (await restore(transfer, atMs, protection))) return;
+  // MEMORY USAGE samples a few elements, so the payload can be far larger. The target would close the connection.
+  const maxBytes = valueType === undefined ? Infinity : 2 * MAX_DUMP_BYTES;
+  if ((isSmall || valueType === undefined) && (await restore(transfer, atMs, protection, maxBytes)))
+    return;
   if (valueType === undefined) {
     throw new ReplyError(`the target cannot restore the type ${type}`, 'RESTORE', 'ERR');
   }
@@ -172,9 +175,10 @@ async function restore(
   { source, target }: Transfer,
   expiresAtMs: number,
   { confirm }: Protection,
+  maxBytes: number,
 ): Promise<boolean> {
   const payload = await orNull(source<string | null>('DUMP'));
-  if (payload === null) return false;
+  if (payload === null || payload.length > maxBytes) return false;
   await confirm();
   const restoring = target('RESTORE', Math.max(expiresAtMs, 0), payload, 'REPLACE', 'ABSTTL');
   return (await orNull(restoring, ({ code }) => code === 'ERR' || code === 'NOPERM')) !== null;
