@@ -345,7 +345,7 @@ test.each([
   ['XDEL stream 1-1', 'value', 'entry 1-1 exists only in the source'],
   ['XSETID stream 9-9', 'value', 'the last ID is 2-1 in the source, 9-9 in the target'],
   ['XACK stream g 1-1', 'value', 'in group "g", pending entry 1-1 exists only in the source'],
-  ['XCLAIM stream g c 0 1-1', 'value', 'in group "g", pending entry 1-1 differs'],
+  ['XCLAIM stream g c 0 1-1', 'value', 'delivery count of pending entry 1-1 is 1 in the source'],
   ['XGROUP SETID stream g $', 'value', 'the last delivered ID is 1-1 in the source, 2-1'],
   ['XGROUP CREATECONSUMER stream g d', 'value', 'consumer "d" exists only in the target'],
   ['XGROUP CREATE stream h 0', 'value', 'group "h" exists only in the target'],

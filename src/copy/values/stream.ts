@@ -83,7 +83,16 @@ async function groupDifference(transfer: Transfer, group: string): Promise<strin
     for await (const rows of pending(key, group))
       yield rows.map(([id, consumer, , deliveries]) => [id, ownerOf(consumer), deliveries]);
   });
-  return nameDifference('consumer', names) ?? (mismatch && describeRow('pending entry', mismatch));
+  return nameDifference('consumer', names) ?? (mismatch && describePending(mismatch));
+}
+
+function describePending(mismatch: Mismatch<string[]>): string {
+  const { source: a, target: b } = mismatch;
+  if (a === undefined || b === undefined || a[0] !== b[0])
+    return describeRow('pending entry', mismatch);
+  if (a[1] !== b[1])
+    return `the consumer of pending entry ${a[0]} is ${contrast(quote(a[1]), quote(b[1]))}`;
+  return `the delivery count of pending entry ${a[0]} is ${contrast(a[2], b[2])} (Redis does not replicate a repeated read)`;
 }
 
 async function difference(transfer: Transfer): Promise<string | null> {
