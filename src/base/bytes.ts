@@ -374,3 +374,9 @@ export class ByteReader {
     return text(this.block());
   }
 }
+
+/** Bytes that several queues hold without a copy. They must not change. Each holder counts an equal share of them. */
+export interface SharedBytes {
+  readonly bytes: Uint8Array;
+  holders: number;
+}

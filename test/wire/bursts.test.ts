@@ -1,5 +1,6 @@
 /** Checks that the clients of a default member are served or closed in a burst, and never wait forever. */
 import { describe, expect, test } from 'vitest';
+import { testTransport } from '#node/io/testing/paths.ts';
 import { encode } from './raw-client.ts';
 import { ROLES, standaloneForTests } from './standalone-cluster.ts';
 
@@ -26,6 +27,20 @@ describe.each(ROLES)('at the %s', { timeout: 120_000 }, (role) => {
     const replies = await Promise.all(clients.map((client) => client.call('STRLEN', KEY)));
     expect(new Set(replies)).toEqual(new Set([':60']));
   });
+
+  test.each([testTransport().path].filter((path) => path === 'native'))(
+    'on the %s path, a message of 1 MiB reaches 200 subscribers that do not read for two seconds',
+    async () => {
+      const open = await connectorTo(role);
+      const [publisher, ...subscribers] = await Array.fromAsync({ length: 201 }, open);
+      for (const one of subscribers)
+        await one.exchange([encode('HELLO', 3), encode('SUBSCRIBE', role)]);
+      expect(await publisher.call('PUBLISH', role, 'm'.repeat(1 << 20))).toBe(':200');
+      await publisher.call('BLPOP', 'absent', 2);
+      const received = await Promise.all(subscribers.map((one) => one.exchange([])));
+      expect(received.filter(({ bytes, closed }) => bytes > 1 << 20 && !closed)).toHaveLength(200);
+    },
+  );
 
   test('a transaction reads and deletes a list of 55 MB', async () => {
     const client = await (await connectorTo(role))();

@@ -128,6 +128,21 @@ describe.each(AVAILABLE_PATHS)('the %s transport', (path) => {
     { name: 'TLS 1.3', settings: secure(), options: {} },
     { name: 'TLS 1.2', settings: secure(), options: { maxVersion: 'TLSv1.2' as const } },
   ])('with $name', ({ settings, options }) => {
+    test.each(path === 'native' ? [path] : [])(
+      '%s streams count equal parts of shared bytes until they have sent them or close',
+      async () => {
+        const [one, other] = [await pair(settings, options), await pair(settings, options)];
+        const shared = { bytes: pattern(32 * MIB), holders: 0 };
+        for (const { stream } of [one, other]) stream.writeShared(shared);
+        const { memoryBytes } = one.stream;
+        other.stream.destroy();
+        expect(one.stream.memoryBytes).toBe(memoryBytes + 16 * MIB);
+        one.stream.end();
+        expect((await readAll(one.peer)).equals(shared.bytes)).toBe(true);
+        expect([shared.holders, one.stream.memoryBytes]).toEqual([0, 0]);
+      },
+    );
+
     test('all kinds of writes arrive in order at a slow reader, and their memory is counted', async () => {
       const { own, stream, peer } = await pair(settings, options);
       peer.pause();

@@ -6,6 +6,7 @@
  * Each thread has its own transport.
  */
 import type { Socket } from 'node:net';
+import type { SharedBytes } from '#base/bytes.ts';
 
 export type IoPath = 'native' | 'portable';
 
@@ -76,6 +77,8 @@ export interface Stream {
   write(bytes: Uint8Array, start: number, end: number): void;
   /** Sends an array that the caller does not use any more, and frees its buffer afterwards. */
   writeOwned(bytes: Uint8Array<ArrayBuffer>): void;
+  /** Sends bytes that other streams send too. Only the native transport avoids a copy for each. */
+  writeShared(shared: SharedBytes): void;
   /**
    * Sends bytes[0, length) without copying them. Returns true if the kernel took them at once. Otherwise they must not
    * change until `onSent` is called, which does not happen if the stream closes first.

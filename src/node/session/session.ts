@@ -278,6 +278,10 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     return bytes + this.blockedArgs.bytes.length * 2 + this.blockedArgs.count * HEAP_BYTES_PER_KEY;
   }
 
+  get unreadPushBytes(): number {
+    return this.pushes === null ? 0 : this.connection.bufferedBytes;
+  }
+
   /** All clients together use more memory than they may. */
   get clientMemoryIsOver(): boolean {
     return this.host.clientMemory.isOver;

@@ -2,7 +2,7 @@
  * Queues the output of a stream that the kernel has not taken yet. Small writes share a chunk, because a client that
  * never reads can cause very many of them.
  */
-import { discardLarge } from '#base/bytes.ts';
+import { discardLarge, type SharedBytes } from '#base/bytes.ts';
 
 const SHARED_CHUNK_BYTES = 16 * 1024;
 /** The heap memory of a chunk besides its bytes. */
@@ -21,9 +21,26 @@ export interface Chunk {
 export class Backlog {
   first: Chunk | null = null;
   pendingBytes = 0;
-  /** A chunk counts in full until its last byte is sent. */
-  memoryBytes = 0;
+  #unsharedBytes = 0;
+  /** The sources of the shared chunks, in order. */
+  readonly #shared: SharedBytes[] = [];
   #last: Chunk | null = null;
+
+  /** A chunk counts in full until its last byte is sent. */
+  get memoryBytes(): number {
+    let sum = this.#unsharedBytes;
+    for (const { bytes, holders } of this.#shared) sum += Math.ceil(bytes.length / holders);
+    return sum;
+  }
+
+  /** Appends the bytes from `start` on without copying. */
+  share(shared: SharedBytes, start: number): void {
+    const { bytes } = shared;
+    this.add(bytes, start, bytes.length, false);
+    this.#unsharedBytes -= bytes.length;
+    this.#shared.push(shared);
+    shared.holders++;
+  }
 
   /** Appends a copy of bytes[start, end). */
   copy(bytes: Uint8Array, start: number, end: number): void {
@@ -48,7 +65,7 @@ export class Backlog {
     else this.#last.next = chunk;
     this.#last = chunk;
     this.pendingBytes += end - start;
-    this.memoryBytes += bytes.length + CHUNK_OVERHEAD_BYTES;
+    this.#unsharedBytes += bytes.length + CHUNK_OVERHEAD_BYTES;
   }
 
   /** Removes the bytes before `index` from `chunk`, which must be the first. */
@@ -58,7 +75,9 @@ export class Backlog {
     if (index < chunk.end) return;
     this.first = chunk.next;
     if (chunk.next === null) this.#last = null;
-    this.memoryBytes -= chunk.bytes.length + CHUNK_OVERHEAD_BYTES;
+    const shared = this.#shared.at(0)?.bytes === chunk.bytes ? this.#shared.shift() : undefined;
+    if (shared !== undefined) shared.holders--;
+    this.#unsharedBytes -= (shared === undefined ? chunk.bytes.length : 0) + CHUNK_OVERHEAD_BYTES;
     if (chunk.isOwned) discardLarge(chunk.bytes as Uint8Array<ArrayBuffer>);
   }
 

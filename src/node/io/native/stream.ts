@@ -5,7 +5,7 @@
  * Invariant: `#backlog` is null unless the socket is blocked, and the module then reports when it is writable.
  */
 import { X509Certificate } from 'node:crypto';
-import { discardLarge } from '#base/bytes.ts';
+import { discardLarge, type SharedBytes } from '#base/bytes.ts';
 import {
   type Endpoint,
   IGNORE_STREAM,
@@ -105,6 +105,11 @@ export class NativeStream implements Stream, EventTarget {
     const rest = this.#offer(bytes, 0, bytes.length);
     if (rest < bytes.length) this.#backlog?.add(bytes, rest, bytes.length, true);
     else discardLarge(bytes);
+  }
+
+  writeShared(shared: SharedBytes): void {
+    const rest = this.#offer(shared.bytes, 0, shared.bytes.length);
+    if (rest < shared.bytes.length) this.#backlog?.share(shared, rest);
   }
 
   lend(bytes: Uint8Array, length: number, onSent: () => void): boolean {

@@ -8,6 +8,7 @@ import {
   type StreamHandler,
 } from '#node/io/transport.ts';
 import { StreamWriter } from './stream-writer.ts';
+import type { SharedBytes } from '#base/bytes.ts';
 
 /**
  * Input is copied into this array, which all streams of a thread share. The parsers cache their view of an array, and
@@ -93,6 +94,10 @@ export class PortableStream implements Stream {
 
   writeOwned(bytes: Uint8Array<ArrayBuffer>): void {
     if (this.#socket.writable) this.#writer.writeOwned(bytes);
+  }
+
+  writeShared({ bytes }: SharedBytes): void {
+    this.write(bytes, 0, bytes.length);
   }
 
   lend(bytes: Uint8Array, length: number, onSent: () => void): boolean {

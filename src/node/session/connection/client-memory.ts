@@ -62,6 +62,8 @@ export function connectionBytes({ tls }: Pick<ClientConnection, 'tls'>): number 
 export interface MemoryUser {
   /** The current size of its buffers. */
   readonly bufferBytes: number;
+  /** Its unread pushes. It counts only a part of those that it shares, but they rank it in full for eviction. */
+  readonly unreadPushBytes?: number;
   /** CLIENT NO-EVICT: it is closed only if closing all others is not enough. */
   readonly noEvict: boolean;
   /** Closes the socket at once. */
@@ -329,8 +331,10 @@ export class ClientMemory {
   }
 
   #evictLargest(): void {
+    const sizeOf = ({ countedBytes, user }: MemoryShare): number =>
+      countedBytes + (user.unreadPushBytes ?? 0);
     const candidates = this.#counted.toSorted(
-      (a, b) => Number(a.user.noEvict) - Number(b.user.noEvict) || b.countedBytes - a.countedBytes,
+      (a, b) => Number(a.user.noEvict) - Number(b.user.noEvict) || sizeOf(b) - sizeOf(a),
     );
     for (const share of candidates) {
       const keptBytes = this.#bufferBytes - this.#evictedBytes;

@@ -1,6 +1,7 @@
 /**
  * Defines the interface through which a session uses an accepted client connection. The network layer implements it.
  */
+import type { SharedBytes } from '#base/bytes.ts';
 
 /** The listener for clients outside Kubernetes. They must authenticate with a password, whatever the ACL allows. */
 export const EXTERNAL_LISTENER = 'external';
@@ -25,6 +26,8 @@ export interface ClientConnection {
   send(bytes: Uint8Array, start: number, end: number): void;
   /** As {@link send}, but takes over the array's whole buffer instead of copying it. Absent if it cannot. */
   give?(bytes: Uint8Array<ArrayBuffer>): void;
+  /** As {@link send}, for bytes that other connections send too. Absent if it would copy them anyway. */
+  share?(shared: SharedBytes): void;
   /** True if the client has closed, even if no event has reported that yet. Absent if only events report it. */
   hasPeerClosed?(): boolean;
   /** Bytes sent here and not yet taken by the kernel. */

@@ -3,6 +3,7 @@
  * the limits of that queue.
  */
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
+import type { SharedBytes } from '#base/bytes.ts';
 
 /** The limits on a connection's backlog: Redis' `client-output-buffer-limit` for the class `pubsub`. */
 export interface PushLimits {
@@ -28,7 +29,7 @@ export const PUSH_OBJECT_BYTES = 512;
 const COMPACT_THRESHOLD = 1024;
 
 /** One push, shared by any number of connections that use the same protocol version. */
-export class Push {
+export class Push implements SharedBytes {
   /** The RESP encoding, which must not be modified. */
   readonly bytes: Uint8Array;
   /** The batch that the push waits for, or `LEAVES_AT_ONCE` or `WAITS_FOR_LEASE`. */
@@ -37,6 +38,8 @@ export class Push {
   isVoid = false;
   /** The first queue that got it. Its bytes are shared, so they count as memory of this queue only. */
   owner: PushQueue | null = null;
+  /** The sockets that have taken the push and have not sent all of it. */
+  holders = 0;
 
   constructor(bytes: Uint8Array, awaited: number) {
     this.bytes = bytes;

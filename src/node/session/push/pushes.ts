@@ -55,6 +55,8 @@ export class Pushes {
   #waiting: PushTarget[] = [];
   /** Connections above the soft limit. */
   readonly #above = new Set<PushTarget>();
+  /** Connections that may hold a shared push. Their part of its memory grows as others finish. */
+  readonly #sharing = new Set<PushTarget>();
   #undecided: Push[] = [];
   /** Something was added since the last release. */
   #hasNew = false;
@@ -168,6 +170,11 @@ export class Pushes {
 
   /** Closes connections that have been above the soft limit for too long. */
   tick(nowMs: number): void {
+    for (const session of this.#sharing) {
+      session.memory.measure();
+      if (session.connection.bufferedBytes === 0 || session.memory.state !== 'open')
+        this.#sharing.delete(session);
+    }
     if (this.#above.size === 0) return;
     const { softBytes, softMs } = this.#host.limits.pushes;
     for (const session of this.#above) {
@@ -199,36 +206,42 @@ export class Pushes {
     }
     // A push must not overtake a reply that it may refer to.
     const mustWait = session.output.holdsBack(batch);
-    // Sending uses more memory, because each socket copies a push that the queues share.
+    // Sending uses more memory, because each socket copies a small push that the queues share.
     if (mustWait || (this.#host.clientMemory.isOver && queue.bytes > UNCOUNTED_BYTES)) {
       this.#hasNew = true;
       return;
     }
     let push = queue.take(batch);
     if (push === null || session.ended) return;
-    const { connection } = session;
     const joined = this.#joined;
-    for (let next = queue.take(batch); next !== null; next = queue.take(batch)) {
-      joined.raw(push.bytes);
-      push = next;
-      if (joined.length + push.bytes.length <= JOINED_BYTES) continue;
-      this.#sendJoined(session);
-    }
-    if (joined.length === 0) {
+    while (push !== null) {
+      const next = queue.take(batch);
       const { length } = push.bytes;
-      connection.send(push.bytes, 0, length);
-      this.#host.statistics.countOutput(length);
-    } else {
-      joined.raw(push.bytes);
-      this.#sendJoined(session);
+      if (joined.length + length > JOINED_BYTES) this.#sendJoined(session);
+      if (length > JOINED_BYTES || (next === null && joined.length === 0))
+        this.#sendAlone(session, push);
+      else joined.raw(push.bytes);
+      push = next;
     }
+    this.#sendJoined(session);
     session.memory.measure();
     this.#enforceLimits(session, queue);
     if (queue.overflowed) this.#cut(session);
   }
 
+  #sendAlone(session: PushTarget, push: Push): void {
+    const { connection } = session;
+    const { length } = push.bytes;
+    if (length > JOINED_BYTES && connection.share !== undefined) {
+      connection.share(push);
+      this.#sharing.add(session);
+    } else connection.send(push.bytes, 0, length);
+    this.#host.statistics.countOutput(length);
+  }
+
   #sendJoined({ connection }: PushTarget): void {
     const joined = this.#joined;
+    if (joined.length === 0) return;
     connection.send(joined.bytes, 0, joined.length);
     this.#host.statistics.countOutput(joined.length);
     joined.clear();
