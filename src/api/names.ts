@@ -81,6 +81,8 @@ export const ANNOTATIONS = {
   nextZone: 'holdfast.dev/next-zone',
   /** On claims: `true` until its member reports that the volume belongs to a shard. */
   empty: 'holdfast.dev/empty',
+  /** On a claim: the StorageClass that the spec named when the claim was created. */
+  storageClass: 'holdfast.dev/storage-class',
   /** On claims: the fingerprints of the encryption keys that the files need. */
   keys: 'holdfast.dev/keys',
   /** On the claims of the first shard: the names of the removed shards, in case their records are lost. */

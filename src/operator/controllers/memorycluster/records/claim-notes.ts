@@ -32,6 +32,10 @@ export function claimNotes(
       status?.memberId ?? claim?.metadata.annotations?.[ANNOTATIONS.memberId] ?? '',
     // An apply could not remove the annotation from a claim that another tool has restored.
     [ANNOTATIONS.empty]: String(isEmpty),
+    [ANNOTATIONS.storageClass]:
+      claim === undefined
+        ? (view.context.spec.storage.storageClassName ?? '')
+        : (claim.metadata.annotations?.[ANNOTATIONS.storageClass] ?? ''),
     [ANNOTATIONS.removedShards]: member.shard === shards[0].name ? removedShards(view).join() : '',
   });
 }

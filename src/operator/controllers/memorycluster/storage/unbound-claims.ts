@@ -3,6 +3,7 @@
  * change. A claim that has a volume, had one or is getting one is never deleted. The caller must delete with the
  * claim's UID and resourceVersion, so that the deletion fails if the claim has changed since. Pure.
  */
+import { ANNOTATIONS } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { fieldAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
@@ -103,6 +104,8 @@ export function largestSize(claims: readonly KubeObject[]): string {
 
 /** Returns true if the class was applied by the operator, and not filled in by Kubernetes as the default. */
 function hasExplicitClass({ metadata }: KubeObject): boolean {
+  // A restored claim keeps its annotations, but not its field managers.
+  if (metadata.annotations?.[ANNOTATIONS.storageClass] !== undefined) return true;
   return (metadata.managedFields ?? []).some(
     ({ operation, fieldsV1 }) =>
       operation === 'Apply' && fieldAt(fieldsV1, 'f:spec', 'f:storageClassName') !== undefined,
