@@ -79,12 +79,14 @@ function correctedByMembers({ records, members }: ObservedShape): ShardRecords {
 
 /** True if nothing changes or the change has started. A temporary problem never cancels a shard that is being added. */
 function hasBegun(
-  { records, members, going }: ObservedShape,
+  { records, members, going, blocker }: ObservedShape,
   asked: readonly PlannedShard[],
 ): boolean {
   const formed = new Set(records.formed.map(({ shard }) => shard));
   const added = asked.filter(({ name }) => !formed.has(name));
   if (added.length > 0) {
+    // Members that were created just before the cluster was formed would get no slots until its promotion.
+    if (blocker === FOLLOWING_PAUSE) return false;
     const existing = new Set(members.map(({ shard }) => shard));
     return added.some(({ name }) => existing.has(name));
   }
