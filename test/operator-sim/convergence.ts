@@ -119,7 +119,11 @@ function statusDifference(world: World, cluster: KubeObject): string {
     return `the phase of following stays "${phase}"`;
   const unfinished = world.store
     .list('Snapshot')
-    .find((one) => stringAt(one, 'status', 'phase') !== 'available');
+    .find(
+      (one) =>
+        stringAt(one, 'status', 'phase') !== 'available' ||
+        conditionOf(one, 'Verified')?.reason === 'Verifying',
+    );
   return unfinished === undefined
     ? ''
     : `a Snapshot stays ${conditionOf(unfinished, 'Ready')?.reason}`;
