@@ -16,6 +16,7 @@ test.for([
   [60_300_457, 'a paused cluster loses every object with its ID, and its claims are deleted'],
   [60_304_752, 'a claim with a mistyped StorageClass is restored with its namespace'],
   [60_305_085, 'a standby gets more shards at the moment of its formation'],
+  [60_306_291, 'the status of a Snapshot is not written after its job has started'],
 ] as const)('seed %i keeps the rules: %s', { timeout: 300_000 }, async ([seed]) => {
   expect(await simulate(seed)).toContain('1 seeds, 0 with violations');
 });

@@ -48,7 +48,8 @@ export function backUp(observed: ObservedSnapshot, snapshot: Snapshot, now: stri
         const fields = plannedFields(observed, snapshot, recoveryPointOf(backupJob.result), now);
         return { ready: CREATING, fields, requeueAfterMs: SOON_MS };
       }
-      if (backupJob.result.type === 'backup') {
+      // If the status has lost the location, the next job records it, and finds the manifest there.
+      if (backupJob.result.type === 'backup' && snapshot.status?.backups !== undefined) {
         const { object, manifest } = backupJob.result;
         return { ready: COMPLETE, fields: fieldsOf(object, manifest), requeueAfterMs: SOON_MS };
       }
