@@ -30,6 +30,11 @@ class Sink extends TestConnection {
 
 /** Commits the writes after each chunk of input, as the end of an event-loop iteration would. */
 class Host extends TestHost {
+  /** Like a member, it does not set the time for each command. V8 would box it unless the setter is inlined. */
+  override beginUnit(): void {
+    this.keyspace.beginCommand();
+  }
+
   override endUnit(): void {
     // The batch stays open.
   }
