@@ -54,6 +54,17 @@ describe.each(ROLES)('at the %s', { timeout: 120_000 }, (role) => {
     expect(bytes).toBeGreaterThan(55_000_000);
   });
 
+  test('a transaction whose reply is too large is rolled back, even without undo data', async () => {
+    const open = await connectorTo(role);
+    const client = await open();
+    await client.call('HSET', 'hash', 'field', 'v'.repeat(5000));
+    await client.call('SETRANGE', 'large', 1 << 20, 'v');
+    const lines = ['MULTI', 'HDEL hash field', `MGET${' large'.repeat(200)}`, 'EXEC', ''];
+    const { tail } = await client.exchange([Buffer.from(lines.join('\r\n'))]);
+    expect(tail).toMatch(/-EXECABORT .* reply exceeds/);
+    expect(await client.call('HSTRLEN', 'hash', 'field')).toBe(':5000');
+  });
+
   test('a script deletes 150,000 keys', async () => {
     const client = await (await connectorTo(role))();
     const prefix = 'a-queue-with-a-long-name:';
