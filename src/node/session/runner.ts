@@ -83,6 +83,13 @@ function execAbort(error: string): string {
   return `EXECABORT Transaction discarded because of: ${error}`;
 }
 
+/** Returns the error of the last reply, which starts at `at` and has exceeded the budget. */
+function budgetErrorAt({ bytes, length, maxBytes, overflowed }: ReplyWriter, at: number): string {
+  if (overflowed) return MEMORY_ERRORS.reply(maxBytes);
+  // BF.MADD and BF.INSERT return an array with a result for each item.
+  return bytes[at] === MINUS ? text(bytes, at + 1, length - 2) : ERRORS.outOfMemory;
+}
+
 export class Runner implements CommandContext {
   readonly keyspace: Keyspace;
   readonly node: NodePort;
@@ -353,9 +360,7 @@ export class Runner implements CommandContext {
   /** Replaces the reply at `from` with the error at `errorAt`. Applications do not expect EXEC to run in part. */
   #abortTransaction(from: number, errorAt: number): void {
     const { reply, session } = this;
-    const error = reply.overflowed
-      ? MEMORY_ERRORS.reply(reply.maxBytes)
-      : text(reply.bytes, errorAt + 1, reply.length - 2);
+    const error = budgetErrorAt(reply, errorAt);
     reply.overflowed = false;
     reply.replaceWithError(from, execAbort(error));
     if (this.scripts.failedRollback === null) this.#unit.rollBack();

@@ -133,3 +133,15 @@ test.skipIf(!HAS_LUA).each([
   expectRefused([scriptOf(WRITES, end)]);
   expectRefused(transactionOf(['DEL old', scriptOf([], end)]));
 });
+
+test('a transaction is aborted with one error if a command reports the limit for an item', () => {
+  const host = new TestHost(undefined, COMMANDS);
+  host.limits = { ...host.limits, writeBytes: LIMIT_BYTES };
+  const client = host.connect();
+  client.send('BF.RESERVE', 'filter', 0.01, 100_000);
+  const digest = host.keyspace.digest();
+  client.send('MULTI');
+  client.send('BF.MADD', 'filter', ...Array(20_000).keys());
+  expect(client.send('EXEC')).toMatch(/^-EXECABORT Transaction discarded because of: OOM /);
+  expect(host.keyspace.digest()).toBe(digest);
+});
