@@ -52,7 +52,7 @@ export function slotsAssigned(facts: ClusterFacts): ClusterIntent {
     if (formation.step !== 'blocked' || formation.reason === 'DataLost') continue;
     return { type, status: 'False', reason: formation.reason, message: formation.message };
   }
-  const forming = shardsWithout(facts, isBootstrapped);
+  const forming = shardsWithout(facts, (shard) => isBootstrapped(facts, shard));
   if (forming.length > 0) {
     const message = `shard ${truncatedList(forming)} is being formed`;
     return { type, status: 'False', reason: 'Bootstrapping', message };

@@ -7,13 +7,17 @@ import { truncatedList } from '#api/truncated-list.ts';
 import { leaderAmong } from '#control/topology/membership.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import type { ClusterFacts, ClusterIntent } from './facts.ts';
+import { findNamed } from './find-named.ts';
 
 const type = 'QuorumHealthy';
 /** Voters that have no leader for longer than this are reported as disconnected. An election takes about a second. */
 const ELECTION_MS = 15_000;
 
-export function isBootstrapped(shard: ShardView): boolean {
+export function isBootstrapped({ previous }: ClusterFacts, shard: ShardView): boolean {
   const { step } = shard.formation;
+  // Only a member can show whether a shard without a record is new.
+  if (step === 'wait' && shard.members.every(({ status }) => status === null))
+    return findNamed(previous?.shards, shard.name)?.bootstrapped === true;
   const isRebuilt =
     step === 'record' && shard.members.some(({ status }) => status?.formed === true);
   return step === 'formed' || step === 'bootstrap' || isRebuilt || dataLoss(shard) !== null;
@@ -85,7 +89,7 @@ export function quorum(facts: ClusterFacts, now: string): ClusterIntent {
   }
   const before = facts.previous?.conditions.find((one) => one.type === type);
   const isStarting = before?.reason === 'Creating' && settled.some(isOpening);
-  if (isStarting || !settled.every(isBootstrapped)) {
+  if (isStarting || !settled.every((shard) => isBootstrapped(facts, shard))) {
     return { type, status: 'Unknown', reason: 'Creating', message: 'the cluster is being formed' };
   }
   const hidden = settled.filter((shard) => isHidden(facts, shard));

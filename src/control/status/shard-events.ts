@@ -13,7 +13,7 @@ export function shardEvents(
   const events: EventInput[] = [];
   for (const shard of status.shards) {
     const was = findNamed(before?.shards, shard.name);
-    // A shard that has had a term only looked unformed, while its record was lost and no member answered.
+    // A shard that has had a term only looked unformed, while its record was lost and its members started.
     if (shard.bootstrapped && was?.bootstrapped !== true && was?.term === undefined) {
       const note = `shard ${shard.name} is formed: ${shard.members.map(({ name }) => name).join(', ')}`;
       events.push({ type: 'Normal', reason: 'ShardFormed', action: 'Bootstrap', note });

@@ -27,7 +27,7 @@ export function shardStatus(
     name: shard.name,
     slots: shard.primary?.status.slots ?? before?.slots ?? [],
     state: shardState(facts, shard),
-    bootstrapped: isBootstrapped(shard),
+    bootstrapped: isBootstrapped(facts, shard),
     // While there is no primary, keep the last known one, so that the next one is detected as a failover.
     ...(primary === undefined ? {} : { primary }),
     ...(term === undefined ? {} : { term }),
@@ -48,11 +48,11 @@ export function shardStatus(
   };
 }
 
-function shardState({ isHealthy }: ClusterFacts, shard: ShardView): ShardStatus['state'] {
+function shardState(facts: ClusterFacts, shard: ShardView): ShardStatus['state'] {
   if (shard.leaving) return 'deleting';
-  if (!isBootstrapped(shard)) return 'creating';
+  if (!isBootstrapped(facts, shard)) return 'creating';
   if (!shard.serves) return 'unavailable';
-  return shard.present.every(({ name }) => isHealthy(name)) ? 'available' : 'degraded';
+  return shard.present.every(({ name }) => facts.isHealthy(name)) ? 'available' : 'degraded';
 }
 
 function memberState(
