@@ -1,6 +1,6 @@
 /** Runs one task of a backup job and emits its reports. The last report contains the result. */
 import { totalsOf } from '#protocol/backup/manifest.ts';
-import type { Access, Report, Task } from '#protocol/backup/task.ts';
+import type { Access, Report, Task, VerifyTask } from '#protocol/backup/task.ts';
 import { readHistory } from '#backup/history/history.ts';
 import { planReplay, planReport } from '#backup/replay/plan.ts';
 import { replay } from '#backup/replay/replay.ts';
@@ -57,7 +57,7 @@ async function execute(task: Task, store: Store, activity: Activity): Promise<vo
     case 'restore':
       return await restore(task, store, emit);
     case 'verify':
-      return await verify(store, task.manifest, emit);
+      return await verify(store, task, emit);
     case 'remove':
       await removeBackup(store, task.manifest);
       return emit({ type: 'removed' });
@@ -80,12 +80,13 @@ async function withStore(access: Access, use: (store: Store) => Promise<void>): 
 }
 
 /** Verifies a backup by reading all of it, as a restore does. */
-async function verify(store: Store, object: string, emit: Reporter): Promise<void> {
-  const { parts } = await readManifest(store, object);
+async function verify(store: Store, task: VerifyTask, emit: Reporter): Promise<void> {
+  const { parts } = await readManifest(store, task.manifest);
+  if (task.isKeyCheck === true) return emit({ type: 'checked' });
   const progress = new Progress(emit);
   const totals = totalsOf(parts);
   progress.expect(totals.sizeBytes);
   const after = (bytes: number): Promise<void> => Promise.resolve(progress.done(bytes));
   for (const part of parts) await readPart(store, part, new SnapshotReader(null), after);
-  emit({ type: 'verified', ...totals });
+  return emit({ type: 'verified', ...totals });
 }

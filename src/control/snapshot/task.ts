@@ -14,6 +14,7 @@ import { accessTo, withIdentity } from '#control/resources/backup-location.ts';
 import { identitiesOf, type Locations } from '#control/resources/backup-pod.ts';
 import { exportedCondition, verifiedCondition } from './backup-status.ts';
 import type { JobInput, ObservedSnapshot } from './step.ts';
+import { isKeyUnknown } from './encryption-key.ts';
 
 /** The oldest RDB version that supports functions. Redis 7.0 and later and Valkey can read it. */
 const RDB_VERSION = 10;
@@ -32,8 +33,12 @@ export function nextTask(snapshot: Snapshot): SnapshotTask | null {
     if (hasTarget(spec)) return status?.recoveryPoint === undefined ? 'plan' : 'replay';
     return spec.copyOf === '' ? 'backup' : 'copy';
   }
-  if (spec.verify && verifiedCondition(snapshot, true).reason === 'NotAsked') return 'verify';
+  if (isVerificationDue(snapshot) || isKeyUnknown(snapshot)) return 'verify';
   return exportedCondition(snapshot, true).reason === 'NotYet' ? 'export' : null;
+}
+
+export function isVerificationDue(snapshot: Snapshot): boolean {
+  return snapshot.spec.verify && verifiedCondition(snapshot, true).reason === 'NotAsked';
 }
 
 /** Why the backup cannot start now, as a reason and message for the Ready condition. */

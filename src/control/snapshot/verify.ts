@@ -27,6 +27,8 @@ export function verify(
       return { ...going, fields, verified: problem === '' ? verifying : retrying(problem, reason) };
     }
     case 'done': {
+      if (backupJob.result.type === 'checked')
+        return { ...going, verified: verifying, dismiss: true };
       const message = 'all parts of the backup are intact';
       const verified = { status: 'True', reason: 'Whole', message } as const;
       return { ready: COMPLETE, verified, fields: { verifiedAt: now }, requeueAfterMs: SOON_MS };

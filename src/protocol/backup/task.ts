@@ -130,6 +130,8 @@ export type Expiry = 'keep' | 'shift';
 export interface VerifyTask extends Access {
   readonly task: 'verify';
   readonly manifest: string;
+  /** If true, the job reads only the manifest, which proves that it has the key, and reports `checked`. */
+  readonly isKeyCheck?: boolean;
 }
 
 export interface RemoveTask extends Access {

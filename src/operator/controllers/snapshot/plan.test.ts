@@ -439,7 +439,8 @@ test.for([
     );
     let [keys, before] = [['a:11'], 'Complete'];
     for (let step = 0; step < 100; step++) {
-      const planned = planSnapshot({ ...observed({ status }), keys }, LATER);
+      const backupJob = { state: 'done', result: { type: 'checked' } } as const;
+      const planned = planSnapshot({ ...observed({ status, backupJob }), keys }, LATER);
       const reason = sufficient.some((key) => keys.includes(key)) ? 'Complete' : 'KeyMissing';
       expect(condition(planned, 'Ready')).toContain(reason);
       expect(planned.events.map((event) => event.reason)).toEqual(
@@ -484,7 +485,14 @@ test('a Snapshot that recorded no key needs every key of the Secret until it is 
     return condition(planned, 'Ready');
   };
   expect(readyWith([])).toContain('KeyMissing');
-  expect(readyWith(['a:11', 'b:22'])).toContain('Complete');
+  const { send } = planSnapshot({ ...observed({ status }), keys: ['c:33'] }, LATER);
+  expect(send?.task).toMatchObject({ task: 'verify', isKeyCheck: true });
+  const denied = { state: 'failed', code: 'Denied', message: 'no key b', endedAt: LATER };
+  expect(readyWith(['c:33'], { backupJob: denied })).toContain('no key b');
+  expect(readyWith(['a:11', 'b:22'])).toContain('KeyMissing');
+  const checked = { state: 'done', result: { type: 'checked' } };
+  expect(readyWith(['a:11', 'b:22'], { backupJob: checked })).toContain('Complete');
+  expect(status.verifiedAt).toBeUndefined();
   expect(readyWith(['a:11'])).toContain('lacks the key b that may have encrypted');
   expect(readyWith(['b:22'])).toContain('lacks the key a that may have encrypted');
   const spec = { clusterName: 'shop', verify: true };
