@@ -28,25 +28,15 @@ class Sink extends TestConnection {
   }
 }
 
-/** Commits the writes after each chunk of input, as the end of an event-loop iteration would. */
-class Host extends TestHost {
-  /** Like a member, it does not set the time for each command. V8 would box it unless the setter is inlined. */
-  override beginUnit(): void {
-    this.keyspace.beginCommand();
-  }
-
-  override endUnit(): void {
-    // The batch stays open.
-  }
-
-  override awaitTurn(session: Session): void {
-    const index = this.keyspace.openBatch;
-    this.keyspace.effects.clear();
-    this.keyspace.openBatch = index + 1;
-    this.keyspace.committed(index);
-    session.release(index);
-    this.replies.clear();
-  }
+/** Runs a chunk of input and commits its writes without the log, which allocates for each batch. */
+function feed({ keyspace, serving }: TestHost, session: Session, chunk: Uint8Array): void {
+  session.feed(chunk, 0, chunk.length);
+  const batch = keyspace.openBatch;
+  keyspace.effects.clear();
+  keyspace.openBatch = batch + 1;
+  keyspace.committed(batch);
+  session.release(batch);
+  serving.replies.clear();
 }
 
 function usedBytes(): number {
@@ -68,9 +58,11 @@ function measure({
   invariant(gc !== undefined, 'started with --expose-gc');
   const sink = new Sink(1);
   const commands = engineVersion && new CommandIndex(admittedCommands(false, engineVersion));
-  const session = new RealSession(sink, new Host([{ ...OPEN_USER, accessString }], commands));
+  const host = new TestHost([{ ...OPEN_USER, accessString }], commands);
+  host.stopIntercepting();
+  const session = new RealSession(sink, host.serving);
   const prepared = concat(before.map((words) => request(...words)));
-  session.feed(prepared, 0, prepared.length);
+  feed(host, session, prepared);
   const chunks = Array.from({ length: PIPELINE }, (_, chunk) =>
     concat(Array.from({ length: PIPELINE }, (_, i) => request(...command(chunk * PIPELINE + i)))),
   );
@@ -81,7 +73,7 @@ function measure({
     const start = usedBytes();
     for (let done = 0; done < COMMANDS_EACH; done += PIPELINE) {
       const chunk = chunks[(done / PIPELINE) % PIPELINE];
-      session.feed(chunk, 0, chunk.length);
+      feed(host, session, chunk);
     }
     const each = (usedBytes() - start) / COMMANDS_EACH;
     invariant(sink.bytes > bytesBefore, 'replies came');

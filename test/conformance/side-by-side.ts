@@ -104,12 +104,8 @@ export class SideBySide {
 
   /** Resumes the sessions that were deferred to a later event-loop iteration. */
   #resumeLater(): void {
-    const { later } = this.host;
-    while (later.size > 0) {
-      const sessions = [...later];
-      later.clear();
-      for (const session of sessions) session.resume();
-    }
+    // Each resumed session may wake another.
+    for (let turns = 2 * this.#ours.length; turns > 0; turns--) this.host.turn();
   }
 
   /** Waits until the real server has run all commands that were sent and has written their replies. */

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { pass } from './clients/ask.ts';
 import type { SimMember } from './parts/member.ts';
-import { LIMITS } from './parts/settings.ts';
+import { LIMITS } from '#node/shard/testing/settings.ts';
 import { SimShard } from './parts/shard.ts';
 
 const KINDS = ['data', 'data', 'data'] as const;

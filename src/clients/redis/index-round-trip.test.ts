@@ -19,7 +19,7 @@ function reported(args: string): Definition {
   const send = (line: string): string => {
     const early = client.send(...words(line));
     while (client.session.blocked) {
-      host.keyspace.committed(host.keyspace.openBatch++);
+      host.commit();
       host.search.run();
     }
     client.session.resume();

@@ -23,8 +23,8 @@ function start(): { host: TestHost; client: TestClient } {
   client.send('SET', 'string', ELEMENT.repeat(100));
   const limits = { bulkBytes: 128 * KIB, replyBytes: 200 * KIB, writeBytes: 160 * KIB };
   host.limits = { ...host.limits, ...limits, overshootBytes: 128 * KIB };
-  host.replies.clear();
-  host.replies.maxBytes = limits.replyBytes;
+  host.serving.replies.clear();
+  host.serving.replies.maxBytes = limits.replyBytes;
   host.node.settings.set('maxmemory', String(host.keyspace.memoryBytes));
   return { host, client };
 }
@@ -73,8 +73,8 @@ test.each([
   expect(client.send(...words)).toMatch(/^-ERR write exceeds/);
   host.formatLevel = 7;
   let loggedBytes = 0;
-  const endUnit = host.endUnit.bind(host);
-  host.endUnit = (batch) => {
+  const endUnit = host.serving.endUnit.bind(host);
+  host.serving.endUnit = (batch) => {
     loggedBytes = host.keyspace.effects.length;
     endUnit(batch);
   };

@@ -1,7 +1,6 @@
 /**
  * Defines the interfaces through which sessions use their shard, which this module calls the host. Each file of the
- * module picks the properties and methods that it needs. The shard implements all of them, and so does
- * `testing/host.ts`.
+ * module picks the properties and methods that it needs. The shard implements all of them.
  *
  * One command, or one EXEC with all its commands, is one execution unit. The order of calls for it is:
  * `route` (repeated if the command has to wait) → `beginUnit` → the commands run on `keyspace` →

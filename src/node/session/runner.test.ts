@@ -38,6 +38,7 @@ const commands = new CommandIndex([...COMMANDS, TAKE]);
 function setUp(): { host: TestHost; blockedClient: TestClient; writer: TestClient } {
   const host = new TestHost(undefined, commands);
   host.durable = true;
+  host.member.delaysLease = true;
   return { host, blockedClient: host.connect(), writer: host.connect() };
 }
 
@@ -91,7 +92,7 @@ test('W4: each retry of a blocked command is its own unit, whether or not it rep
   host.wake(0);
   const batch = host.keyspace.openBatch;
   expect(host.units).toEqual([0, 0, batch, batch]);
-  expect(host.blocked.size).toBe(0);
+  expect(host.serving.blocked.count).toBe(0);
 });
 
 test('commands sent after a blocked command run after it is woken', () => {
@@ -100,7 +101,7 @@ test('commands sent after a blocked command run after it is woken', () => {
   blockedClient.send('exists', 'k');
   writer.send('set', 'k', 'v');
   host.wake(0);
-  for (const session of host.later) session.resume();
+  host.turn();
   host.commit();
   expect(blockedClient.connection.take()).toBe('$1\r\nv\r\n:0\r\n');
 });
@@ -108,6 +109,7 @@ test('commands sent after a blocked command run after it is woken', () => {
 test('W1: the reply to a write is sent when its batch is committed', () => {
   const host = new TestHost();
   host.durable = true;
+  host.member.delaysLease = true;
   const client = host.connect();
   expect(client.send('set', 'k', 'v')).toBe('');
   client.session.release(0);
@@ -121,6 +123,7 @@ test('W1: the reply to a write is sent when its batch is committed', () => {
 test('W1: an error detected before the keyspace is read is sent immediately', () => {
   const host = new TestHost();
   host.durable = true;
+  host.member.delaysLease = true;
   const client = host.connect();
   expect(client.send('nosuch')).toMatch(/^-ERR unknown/);
   expect(client.send('get')).toMatch(/^-ERR wrong number/);
@@ -131,6 +134,7 @@ test('W1: an error detected before the keyspace is read is sent immediately', ()
 test('W2: a read of what another connection wrote waits for that write', () => {
   const host = new TestHost();
   host.durable = true;
+  host.member.delaysLease = true;
   const writer = host.connect();
   const reader = host.connect();
   writer.send('set', 'k', 'v');
@@ -144,6 +148,7 @@ test('W2: a read of what another connection wrote waits for that write', () => {
 test('W2: a read of a key without uncommitted writes waits only for the lease', () => {
   const host = new TestHost();
   host.durable = true;
+  host.member.delaysLease = true;
   host.connect().send('set', 'k', 'v');
   const reader = host.connect();
   expect(reader.send('get', 'other')).toBe('');
@@ -157,6 +162,7 @@ test('W2: replies without effect wait too: absent after DEL, a failed NX, WRONGT
   const writer = host.connect();
   writer.send('set', 'gone', 'v');
   host.durable = true;
+  host.member.delaysLease = true;
   writer.send('del', 'gone');
   writer.send('set', 'there', 'v');
   const batch = host.keyspace.openBatch;
@@ -175,6 +181,7 @@ test('W2: replies without effect wait too: absent after DEL, a failed NX, WRONGT
 test('W2: a command that reads the whole keyspace waits for the newest batch', () => {
   const host = new TestHost();
   host.durable = true;
+  host.member.delaysLease = true;
   const writer = host.connect();
   writer.send('set', 'k', 'v');
   const reader = host.connect();
@@ -185,7 +192,8 @@ test('W2: a command that reads the whole keyspace waits for the newest batch', (
 test('with async durability, a reply waits only for the lease, even with uncommitted writes', () => {
   const host = new TestHost();
   host.durable = true;
-  host.waitsForCommit = false;
+  host.member.delaysLease = true;
+  Object.assign(host.serving, { waitsForCommit: false });
   const client = host.connect();
   for (const words of [['set', 'k', 'v'], ['get', 'k'], ['dbsize']]) {
     expect(client.send(...words)).toBe('');

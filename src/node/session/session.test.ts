@@ -149,7 +149,7 @@ test('a blocked client is read further, so that its disconnect is seen, unless c
   client.send('blpop', 'list', '0');
   client.send('echo', 'x'.repeat(2_000_000));
   expect(client.connection.paused).toBe(false);
-  host.clientMemory.isTight = true;
+  host.serving.clientMemory.isTight = true;
   client.send('ping');
   expect(client.connection.paused).toBe(true);
 });
@@ -165,7 +165,7 @@ test('a command that blocks after the client has finished sending closes the con
   client.session.drained();
   host.commit();
   expect(client.session.ended).toBe(true);
-  expect(host.blocked.size).toBe(0);
+  expect(host.serving.blocked.count).toBe(0);
 });
 
 test('W9: too many pending reply bytes stop input until they are sent', () => {
@@ -180,8 +180,7 @@ test('W9: too many pending reply bytes stop input until they are sent', () => {
   expect(client.session.stopped).toBe(true);
   expect(client.session.pendingBytes).toBeLessThan(host.limits.pendingReplyBytes + 200_000);
   host.commit();
-  expect([...host.later]).toEqual([client.session]);
-  client.session.resume();
+  host.turn();
   host.commit();
   expect(client.connection.take().match(/\$100000/g)).toHaveLength(20);
   expect(client.session.stopped).toBe(false);

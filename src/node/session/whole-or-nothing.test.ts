@@ -9,7 +9,7 @@ import { TestHost } from './testing/host.ts';
 const SEED = Number(process.env['SEED'] ?? randomInt(2 ** 31));
 const COMMANDS = new CommandIndex(admittedCommands(false, '8.0'));
 const LIMIT_BYTES = 50_000;
-const HAS_LUA = new TestHost().lua.program !== null;
+const HAS_LUA = new TestHost().serving.lua.program !== null;
 
 const DATA = [
   'SET string LARGE EX 100',
@@ -82,13 +82,15 @@ function expectRefused(lines: string[]): void {
     client.send(...line.replaceAll('LARGE', 'v'.repeat(2 * LIMIT_BYTES)).split(' '));
   for (const line of DATA) expect(send(line)).not.toMatch(/^-/);
   host.limits = { ...host.limits, bulkBytes: LIMIT_BYTES, replyBytes: LIMIT_BYTES };
-  host.replies.maxBytes = LIMIT_BYTES;
+  // The limit applies when the buffer grows. A large reply makes the member replace its buffer with a small one.
+  host.connect().send('MGET', ...Array<string>(11).fill('string'));
+  host.serving.replies.maxBytes = LIMIT_BYTES;
   watcher.send('WATCH', 'watched');
   worker.send('BLPOP', 'jobs', 0);
   subscriber.send('SUBSCRIBE', 'news');
   const digest = host.keyspace.digest();
-  const endUnit = host.endUnit.bind(host);
-  host.endUnit = (batch) => {
+  const endUnit = host.serving.endUnit.bind(host);
+  host.serving.endUnit = (batch) => {
     expect(host.keyspace.effects.length).toBe(0);
     endUnit(batch);
   };

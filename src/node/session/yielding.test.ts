@@ -8,8 +8,7 @@ test('a pipeline of slow commands yields to other clients, and then continues', 
   host.clock.monotonicMs = () => (host.nowMs += 30);
   client.raw(Buffer.concat(Array.from({ length: 3 }, () => request('JSON.GET', 'k'))));
   expect(client.connection.take()).toBe('$1\r\n1\r\n'.repeat(2));
-  expect(host.later).toContain(client.session);
-  client.session.resume();
+  host.turn();
   expect(client.connection.take()).toBe('$1\r\n1\r\n');
 });
 
@@ -24,7 +23,7 @@ test('the slow commands of all clients share one budget, which a tick renews', (
   const host = new TestHost();
   host.clock.monotonicMs = () => (host.nowMs += 30);
   // This host would tick at the end of each client's input.
-  host.awaitTurn = () => {};
+  host.endTurn = () => {};
   const holds = Array.from({ length: 4 }, () => {
     host.connect().send('JSON.GET', 'k');
     return host.runner.holdsCommands;

@@ -26,7 +26,8 @@ function member(verifyMs = 0) {
   };
   const events: AuditEvent[] = [];
   const audit = { record: (event: AuditEvent) => events.push(event) };
-  host.logins = new Logins({ clock: host.clock, tokens, audit, wake: () => undefined });
+  const logins = new Logins({ clock: host.clock, tokens, audit, wake: () => undefined });
+  Object.assign(host.serving, { logins });
   const token = (sub = SUBJECT): string => {
     const now = host.nowMs / 1000;
     return issuer.token({ sub, iat: now, nbf: now, exp: now + 600 });
@@ -38,7 +39,8 @@ function member(verifyMs = 0) {
   };
   const pass = (hours: number): void => {
     host.nowMs += hours * HOUR_MS;
-    host.logins.closeExpired(host.nowMs, host.sessions);
+    host.serving.logins.closeExpired(host.nowMs, host.sessions);
+    host.endTurn();
   };
   return { host, events, token, logIn, pass };
 }
@@ -131,7 +133,7 @@ test('token logins beyond the budget wait in arrival order, while other clients 
   expect(other.send('SET', 'app:k', 'v')).toBe(OK);
   const iterations = Array.from({ length: 5 }, () => {
     const replies = flooding.connection.take() + waiting.connection.take();
-    host.logins.turnStarted();
+    host.serving.logins.turnStarted();
     return replies.match(/WRONGPASS|PONG/g);
   });
   expect(iterations).toEqual([['WRONGPASS'], ['WRONGPASS'], ['PONG'], ['WRONGPASS'], null]);

@@ -32,7 +32,7 @@ import { SimHeartbeatThreads } from './heartbeat.ts';
 import { openViaIoThread } from './io-thread.ts';
 import { type Kind, SimMember } from './member.ts';
 import { SimNetwork } from './network.ts';
-import { LIMITS, PROCESS, RAFT_SETTINGS, SESSION_LIMITS } from './settings.ts';
+import { LIMITS, PROCESS, RAFT_SETTINGS, SESSION_LIMITS } from '#node/shard/testing/settings.ts';
 import type { ClusterPart, ShardOptions } from './shard-options.ts';
 import { simulatedTier } from './tier.ts';
 import { World } from './world.ts';

@@ -1,12 +1,56 @@
 import { expect, test } from 'vitest';
 import { ALTERNATIVES } from '#engine/commands/alternatives.ts';
+import type { ClusterShard } from '#engine/commands/node-port.ts';
 import { TestHost } from '#node/session/testing/host.ts';
 
-const OWN = 'a'.repeat(40);
+const OWN = 'a'.repeat(16).padEnd(40, '0');
 const REPLICA = 'c'.repeat(40);
 
+/** Reports a topology in which all fields differ. */
+class TopologyHost extends TestHost {
+  shards = [ownShard()];
+
+  constructor() {
+    super();
+    this.node.clusterShards = () => this.shards;
+  }
+}
+
+function ownShard(): ClusterShard {
+  return {
+    slots: [[0, 16383]],
+    epoch: 1,
+    shardId: 'b'.repeat(40),
+    hasPrimary: true,
+    members: [
+      {
+        nodeId: OWN,
+        host: 'shop-0001-001-0.shop-nodes.default.svc',
+        ip: '10.0.0.1',
+        port: 6379,
+        tls: false,
+        busPort: 16379,
+        role: 'master',
+        online: true,
+        replicationOffset: 7,
+      },
+      {
+        nodeId: REPLICA,
+        host: 'shop-0001-002-0.shop-nodes.default.svc',
+        ip: '10.0.0.2',
+        port: 6379,
+        tls: false,
+        busPort: 16379,
+        role: 'replica',
+        online: true,
+        replicationOffset: 6,
+      },
+    ],
+  };
+}
+
 test('CLUSTER NODES returns one line per member in the Redis format', () => {
-  const host = new TestHost();
+  const host = new TopologyHost();
   host.shards = [
     {
       ...host.shards[0],
@@ -23,7 +67,7 @@ test('CLUSTER NODES returns one line per member in the Redis format', () => {
 });
 
 test('CLUSTER NODES marks a failed member and omits a missing host name', () => {
-  const host = new TestHost();
+  const host = new TopologyHost();
   const [{ members }] = host.shards;
   host.shards = [
     {
@@ -37,7 +81,7 @@ test('CLUSTER NODES marks a failed member and omits a missing host name', () => 
 });
 
 test('CLUSTER NODES and SLOTS: an IPv6 address has no brackets, as in Redis', () => {
-  const host = new TestHost();
+  const host = new TopologyHost();
   const [{ members }] = host.shards;
   const member = { ...members[0], host: 'fd00::7', ip: 'fd00::7' };
   host.shards = [{ ...host.shards[0], members: [member] }];
@@ -47,7 +91,7 @@ test('CLUSTER NODES and SLOTS: an IPv6 address has no brackets, as in Redis', ()
 });
 
 test('CLUSTER SLOTS returns the host name as the endpoint and the IP address as metadata', () => {
-  const client = new TestHost().connect();
+  const client = new TopologyHost().connect();
   const name = 'shop-0001-001-0.shop-nodes.default.svc';
   expect(client.send('cluster', 'slots')).toMatch(
     `*1\r\n*4\r\n:0\r\n:16383\r\n*4\r\n$${name.length}\r\n${name}\r\n:6379\r\n$40\r\n${OWN}\r\n*2\r\n$2\r\nip\r\n$8\r\n10.0.0.1\r\n*4\r\n`,
@@ -55,14 +99,14 @@ test('CLUSTER SLOTS returns the host name as the endpoint and the IP address as 
 });
 
 test('CLUSTER SLOTS omits a shard without a primary', () => {
-  const host = new TestHost();
+  const host = new TopologyHost();
   const [{ members }] = host.shards;
   host.shards = [{ ...host.shards[0], members: [{ ...members[0], role: 'replica' }] }];
   expect(host.connect().send('cluster', 'slots')).toBe('*0\r\n');
 });
 
 test('CLUSTER SHARDS returns maps of slots and nodes', () => {
-  const client = new TestHost().connect();
+  const client = new TopologyHost().connect();
   client.send('hello', 3);
   const reply = client.send('cluster', 'shards');
   expect(
@@ -74,7 +118,7 @@ test('CLUSTER SHARDS returns maps of slots and nodes', () => {
 });
 
 test('CLUSTER INFO, MYID, MYSHARDID, REPLICAS and COUNT-FAILURE-REPORTS describe the cluster', () => {
-  const client = new TestHost().connect();
+  const client = new TopologyHost().connect();
   const info = client.send('cluster', 'info');
   for (const line of [
     'state:ok',
@@ -95,7 +139,7 @@ test('CLUSTER INFO, MYID, MYSHARDID, REPLICAS and COUNT-FAILURE-REPORTS describe
 });
 
 test('subcommands that change the cluster are unknown', () => {
-  const client = new TestHost().connect();
+  const client = new TopologyHost().connect();
   for (const name of ['meet', 'forget', 'reset', 'failover', 'addslots', 'setslot', 'replicate']) {
     expect(client.send('cluster', name, 'x')).toBe(
       `-ERR unknown subcommand '${name}'. Try CLUSTER HELP. ${ALTERNATIVES.get(`cluster|${name}`)}\r\n`,
@@ -104,7 +148,7 @@ test('subcommands that change the cluster are unknown', () => {
 });
 
 test('COUNTKEYSINSLOT counts and GETKEYSINSLOT lists the keys of a slot', () => {
-  const client = new TestHost().connect();
+  const client = new TopologyHost().connect();
   client.send('mset', '{a}1', 'x', '{a}2', 'y');
   const slot = client.send('cluster', 'keyslot', 'a').slice(1, -2);
   expect(client.send('cluster', 'countkeysinslot', slot)).toBe(':2\r\n');

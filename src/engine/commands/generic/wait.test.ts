@@ -15,7 +15,7 @@ test('WAIT and WAITAOF reply immediately with the counts if enough members have 
   expect(client.send('wait', 0, 100)).toBe(':2\r\n');
   expect(client.send('wait', -5, 100)).toBe(':2\r\n');
   expect(client.send('waitaof', 1, 2, 0)).toBe('*2\r\n:1\r\n:2\r\n');
-  expect(host.blocked.size).toBe(0);
+  expect(host.serving.blocked.count).toBe(0);
 });
 
 test('commands sent during WAIT run only after enough replicas have the writes', () => {
@@ -28,7 +28,7 @@ test('commands sent during WAIT run only after enough replicas have the writes',
   expect(client.connection.take()).toBe('');
   host.wake(1);
   expect(client.connection.take()).toBe(':1\r\n');
-  for (const session of host.later) session.resume();
+  host.turn();
   expect(client.connection.take()).toBe('+OK\r\n$1\r\nv\r\n');
 });
 
@@ -55,7 +55,7 @@ test('WAIT and WAITAOF never block inside EXEC', () => {
   expect(client.send('wait', 3, 0)).toBe('+QUEUED\r\n');
   expect(client.send('waitaof', 1, 3, 0)).toBe('+QUEUED\r\n');
   expect(client.send('exec')).toBe('*2\r\n:0\r\n*2\r\n:1\r\n:0\r\n');
-  expect(host.blocked.size).toBe(0);
+  expect(host.serving.blocked.count).toBe(0);
 });
 
 test('a blocked connection is paused only if it sends a lot of data, and is removed when it closes', () => {
@@ -67,12 +67,12 @@ test('a blocked connection is paused only if it sends a lot of data, and is remo
   client.send('echo', 'x'.repeat(large));
   expect(client.connection.paused).toBe(true);
   host.wake(1);
-  for (const session of host.later) session.resume();
+  host.turn();
   expect(client.connection.paused).toBe(false);
   expect(client.connection.take().length).toBeGreaterThan(large + 1000);
   client.send('wait', 2, 0);
   client.session.closed();
-  expect(host.blocked.size).toBe(0);
+  expect(host.serving.blocked.count).toBe(0);
 });
 
 test('CLIENT LIST shows a waiting connection as blocked, and CLIENT KILL closes it', () => {
@@ -82,7 +82,7 @@ test('CLIENT LIST shows a waiting connection as blocked, and CLIENT KILL closes 
   expect(other.send('client', 'list', 'id', client.session.id)).toContain(' flags=b ');
   expect(other.send('client', 'kill', 'id', client.session.id)).toBe(':1\r\n');
   expect(client.connection.state).toBe('destroyed');
-  expect(host.blocked.size).toBe(0);
+  expect(host.serving.blocked.count).toBe(0);
 });
 
 test('CLIENT REPLY SKIP before WAIT drops only the reply of WAIT', () => {
@@ -91,7 +91,7 @@ test('CLIENT REPLY SKIP before WAIT drops only the reply of WAIT', () => {
   client.send('wait', 1, 0);
   client.send('ping');
   host.wake(1);
-  for (const session of host.later) session.resume();
+  host.turn();
   expect(client.connection.take()).toBe('+PONG\r\n');
 });
 
@@ -110,7 +110,7 @@ test('the reply of WAIT is pending until the preceding write is committed', () =
 
 test('a replica rejects WAIT and WAITAOF', () => {
   const { host, client } = setUp();
-  Object.assign(host.node, { role: 'replica' });
+  Object.defineProperty(host.node, 'role', { value: 'replica' });
   expect(client.send('wait', 'x', 0)).toBe(`-${ERRORS.waitOnReplica}\r\n`);
   expect(client.send('waitaof', 0, 0, 'x')).toBe(
     '-ERR timeout is not an integer or out of range\r\n',

@@ -91,7 +91,7 @@ test('subscribers of a shard channel are unsubscribed and notified when its slot
   const subscriber = host.connect();
   subscriber.send('ssubscribe', 'a');
   subscriber.send('ssubscribe', 'b');
-  host.publisher.slotsLeft((channel) => channel[0] === 0x61);
+  host.serving.publisher.slotsLeft((channel) => channel[0] === 0x61);
   host.commit();
   expect(subscriber.connection.take()).toBe('*3\r\n$12\r\nsunsubscribe\r\n$1\r\na\r\n:1\r\n');
   expect(publisher.send('pubsub', 'shardchannels')).toBe('*1\r\n$1\r\nb\r\n');

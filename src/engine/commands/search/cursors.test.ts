@@ -15,7 +15,7 @@ function start(documents = 0, body = 'pear') {
   const send = (line: string) => {
     const early = client.send(...line.split(' '));
     while (client.session.blocked) {
-      host.keyspace.committed(host.keyspace.openBatch++);
+      host.commit();
       host.search.run();
     }
     client.session.resume();

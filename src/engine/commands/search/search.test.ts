@@ -9,7 +9,7 @@ function start(accessString = 'on ~* +@all') {
   const client = host.connect();
   const send = (line: string) => {
     const early = client.send(...line.split(' '));
-    while (client.session.blocked) host.search.run();
+    while (client.session.blocked) host.turn();
     client.session.resume();
     return early + client.connection.take();
   };
@@ -32,7 +32,7 @@ test.each([
   const { send, host } = start(`on ${rules}`);
   expect(send('AUTH app any')).toBe(OK);
   expect(send('FT.SEARCH docs * NOCONTENT')).toContain(isAllowed ? 'doc:1' : '-NOPERM');
-  expect(host.aclLog.denied.key).toBe(isAllowed ? 0 : 1);
+  expect(host.serving.aclLog.denied.key).toBe(isAllowed ? 0 : 1);
 });
 
 test('a user can neither see nor change an index on other keys, nor delete keys that it only reads', () => {

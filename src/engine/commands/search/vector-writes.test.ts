@@ -13,7 +13,7 @@ function start() {
   const client = host.connect();
   const send = (line: string, ...more: Uint8Array[]) => {
     const early = client.send(...line.split(' '), ...more);
-    while (client.session.blocked) host.search.run();
+    while (client.session.blocked) host.turn();
     client.session.resume();
     return early + client.connection.take();
   };

@@ -112,7 +112,14 @@ test('DEBUG supports the subcommands that Redis test suites use', () => {
     "-ERR unknown subcommand or wrong number of arguments for 'NOSUCH'. Try DEBUG HELP.\r\n",
   );
   expect(debug('PROTOCOL', 'map')).toBe('*6\r\n:0\r\n:0\r\n:1\r\n:1\r\n:2\r\n:0\r\n');
-  expect(debug('RELOAD')).toMatch(/^-ERR This member cannot rebuild/);
+  expect(debug('RELOAD')).toBe('+OK\r\n');
+  expect(client.send('GET', 'p:2')).toBe('$5\r\nvalue\r\n');
+});
+
+test('DEBUG RELOAD reports a member that cannot reload', () => {
+  const host = new TestHost();
+  host.member.reload = () => 0;
+  expect(host.connect().send('DEBUG', 'RELOAD')).toMatch(/^-ERR This member cannot rebuild/);
 });
 
 test('MEMORY USAGE reports a size that grows with the value', () => {

@@ -7,7 +7,7 @@ test('long queries that start over return complete results, and a short one over
     const client = host.connect();
     const early = client.send(...line.split(' '));
     const finish = (): string => {
-      while (client.session.blocked) host.search.run();
+      while (client.session.blocked) host.turn();
       client.session.resume();
       return early + client.connection.take();
     };

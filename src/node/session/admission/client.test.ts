@@ -31,7 +31,7 @@ test('admission checks the command name, the arity and the permissions, in that 
     "-NOPERM User app has no permissions to run the 'flushall' command\r\n",
   );
   expect(client.send('get', 'app:1')).toBe('$-1\r\n');
-  expect(host.aclLog.newest(9).map((e) => [e.reason, e.object, e.userName])).toEqual([
+  expect(host.serving.aclLog.newest(9).map((e) => [e.reason, e.object, e.userName])).toEqual([
     ['command', 'flushall', 'app'],
     ['key', 'other', 'app'],
     ['auth', 'Auth', 'app'],
@@ -71,7 +71,7 @@ test('when out of memory, only commands that need memory are refused', () => {
   const host = new TestHost();
   const client = host.connect();
   client.send('set', 'k', 'v');
-  host.shortage = 'memory';
+  host.runOutOf('memory');
   expect(client.send('set', 'k', 'w')).toMatch(/^-OOM /);
   expect(client.send('get', 'k')).toBe('$1\r\nv\r\n');
   expect(client.send('del', 'k')).toBe(':1\r\n');
@@ -80,25 +80,30 @@ test('when out of memory, only commands that need memory are refused', () => {
   expect(client.send('exec')).toMatch(/^-EXECABORT/);
 });
 
+/** The only voter of a shard would catch up at once. */
+function setLoaded(host: TestHost, value: boolean): void {
+  Object.defineProperty(host.serving, 'loaded', { value, configurable: true });
+}
+
 test('while loading, only commands with the loading flag run; before the first settings, none do', () => {
   const host = new TestHost();
   const client = host.connect();
-  host.loaded = false;
+  setLoaded(host, false);
   expect(client.send('get', 'k')).toBe('-LOADING Redis is loading the dataset in memory\r\n');
   expect(client.send('echo', 'a')).toBe('$1\r\na\r\n');
-  host.users = new UserTable();
+  host.member.users = new UserTable();
   expect(client.send('auth', 'x')).toBe('-LOADING Redis is loading the dataset in memory\r\n');
 });
 
 test('a member that is catching up neither accepts nor rejects a password', () => {
   const host = new TestHost();
   const client = host.connect();
-  host.loaded = false;
+  setLoaded(host, false);
   for (const line of ['auth default x', 'auth new x', 'hello 2 setname a auth default x']) {
     expect(client.send(...line.split(' '))).toMatch(/^-LOADING /);
   }
   expect(client.send('hello', '2')).toContain('server');
-  host.loaded = true;
+  setLoaded(host, true);
   expect(client.send('auth', 'default', 'x')).toBe('+OK\r\n');
   expect(client.send('auth', 'new', 'x')).toMatch(/^-WRONGPASS /);
 });
@@ -107,11 +112,11 @@ test.each([[['multi']], [['watch', 'k']], [['select', '0']]])(
   'no later command runs after a %s that arrived before the users were loaded',
   (command) => {
     const host = new TestHost();
-    const { users } = host;
-    host.users = new UserTable();
+    const { users } = host.member;
+    host.member.users = new UserTable();
     const client = host.connect();
     expect(client.send(...command)).toMatch(/^-LOADING /);
-    host.users = users;
+    host.member.users = users;
     expect(client.send('set', 'k', 'v')).toBe('');
     expect(host.connect().send('exists', 'k')).toBe(':0\r\n');
   },

@@ -29,7 +29,7 @@ function coldHost(clusterMode = true) {
   const before = { ...file.counts };
   const finishReads = (): string => {
     file.settle();
-    for (const session of host.later) if (host.later.delete(session)) session.resume();
+    host.turn();
     return client.connection.take();
   };
   const reads = () => [
@@ -200,9 +200,7 @@ test('commands with many cold keys take turns, and the read of one key does not 
   const turn = (): void => {
     do file.settle();
     while (tier.work());
-    const later = [...host.later];
-    host.later.clear();
-    for (const session of later) session.resume();
+    host.turn();
   };
   expect(file.counts.reads - readsBefore).toBe(11);
   turn();

@@ -20,7 +20,7 @@ test.each([
     const client = host.connect();
     host.clusterMode = clusterMode;
     host.formatLevel = 1;
-    host.shortage = 'memory';
+    host.runOutOf('memory');
     host.limits = { ...host.limits, keyBytes: KEY_BYTES, queryBufferBytes: 2000 };
     expect(client.send(...words)).toBe(`-${error}\r\n`);
     expect(client.send('EVAL', CALL, 0, ...words)).toBe(`-${error}\r\n`);
@@ -31,9 +31,9 @@ test('allow-oom lets a script exceed maxmemory, but not use the reserve of the d
   const host = new TestHost();
   const client = host.connect();
   const script = `#!lua flags=allow-oom\n${CALL}`;
-  host.shortage = 'memory';
+  host.runOutOf('memory');
   expect(client.send('EVAL', script, 0, 'SET', 'k', 'v')).toBe('+OK\r\n');
-  host.shortage = 'disk';
+  host.runOutOf('disk');
   expect(client.send('EVAL', script, 0, 'SET', 'k', 'w')).toBe(`-${ERRORS.diskFull}\r\n`);
   expect(client.send('EVAL', script, 0, 'DEL', 'k')).toBe(':1\r\n');
 });
@@ -45,7 +45,7 @@ test.each(['', '#!lua flags=allow-oom\n'])(
     const client = host.connect();
     const move = `${shebang}return redis.pcall('LPUSH', KEYS[2], redis.call('RPOP', KEYS[1]))`;
     client.send('RPUSH', '{q}from', 'job');
-    host.shortage = 'disk';
+    host.runOutOf('disk');
     expect(client.send('EVAL', move, 2, '{q}from', '{q}to')).toBe(`-${ERRORS.diskFull}\r\n`);
     expect(client.send('LINDEX', '{q}from', 0)).toBe('$3\r\njob\r\n');
   },
@@ -66,7 +66,8 @@ test.each([
 ])('a script is rolled back only after a denial that clients retry: %s', (line, value) => {
   const host = new TestHost();
   const client = host.connect();
-  host.gate.admitWrite = () => (host.keyspace.effects.length > 0 ? { kind: 'denied', line } : null);
+  host.serving.gate.admitWrite = () =>
+    host.keyspace.effects.length > 0 ? { kind: 'denied', line } : null;
   const script = "redis.call('SET', 'k', 'v') redis.call('SET', 'k', 'w')";
   expect(client.send('EVAL', script, 0)).toContain(`-${line}`);
   expect(client.send('GET', 'k')).toBe(value);

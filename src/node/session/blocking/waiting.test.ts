@@ -120,7 +120,7 @@ test('a connection that ends while blocked is removed from the wait queues', () 
   killed.send('blpop', 'k', '{k}2', 0);
   gone.session.closed();
   killed.session.kill();
-  expect(host.blocked.size).toBe(0);
+  expect(host.serving.blocked.count).toBe(0);
   expect(writer.send('rpush', 'k', 'a')).toBe(':1\r\n');
   expect(writer.send('llen', 'k')).toBe(':1\r\n');
 });
@@ -142,9 +142,7 @@ test('a blocked client that lost access to the key gets NOPERM after the waking 
   host.commit();
   expect(reader.connection.take()).toBe('-NOPERM No permissions to access a key\r\n');
   writer.connection.take();
-  writer.send('llen', 'app:k');
-  host.commit();
-  expect(writer.connection.take()).toBe(':1\r\n');
+  expect(writer.send('llen', 'app:k')).toBe(':1\r\n');
   const id = host.node.commands.byName('blpop')?.id ?? -1;
   expect([host.statistics.calls[id], host.statistics.rejected[id]]).toEqual([0, 1]);
 });
@@ -153,11 +151,12 @@ test('blocked commands are retried when the host serves them again', () => {
   const { host, clients } = setUp(2);
   const [reader, writer] = clients;
   reader.send('blpop', 'k', 0);
-  host.servesWaiting = false;
-  writer.send('rpush', 'k', 'a');
+  for (const line of ['multi', 'rpush k a', 'client pause 100 write', 'exec'])
+    writer.send(...line.split(' '));
+  expect(host.keyspace.size).toBe(1);
   expect(reader.connection.take()).toBe('');
-  host.servesWaiting = true;
-  host.serveWaiting();
+  host.nowMs += 101;
+  host.turn();
   expect(reader.connection.take()).toBe(popped('k', 'a'));
 });
 

@@ -7,13 +7,12 @@ const KIB = 1024;
 /** Buffers may take 800 KiB, and 1,200 KiB before connections are closed at once. */
 function smallHost(): TestHost {
   const host = new TestHost();
-  host.clientLimits = {
+  host.serving.budget = {
+    ...host.serving.budget,
     clientBytes: 1000 * KIB,
     replyBytes: 400 * KIB,
-    unusedBytes: 0,
-    sharedBytes: 0,
   };
-  host.clientMemory.refresh();
+  host.serving.clientMemory.refresh();
   return host;
 }
 
@@ -31,14 +30,14 @@ test('above the limit commands wait, and run when a client has read its replies'
   expect(other.send('PING')).toBe('');
   reader.connection.bufferedBytes = 0;
   reader.session.drained();
-  host.clientMemory.resumeWaiting();
+  host.serving.clientMemory.resumeWaiting();
   expect(other.connection.take()).toBe('+PONG\r\n');
-  expect(host.clientMemory.evictedCount).toBe(0);
+  expect(host.serving.clientMemory.evictedCount).toBe(0);
 });
 
 test('after the grace period the largest client is closed, and counts until its socket is closed', () => {
   const host = smallHost();
-  const { clientMemory } = host;
+  const { clientMemory } = host.serving;
   const [small, large] = [slowReader(host, 400 * KIB), slowReader(host, 500 * KIB)];
   clientMemory.enforce(0);
   clientMemory.enforce(499);
@@ -78,29 +77,29 @@ test.each<[string, (client: TestClient) => unknown]>([
   const host = smallHost();
   const client = host.connect();
   act(client);
-  expect(host.clientMemory.usedBytes).toBeGreaterThan(LARGE.length);
+  expect(host.serving.clientMemory.usedBytes).toBeGreaterThan(LARGE.length);
   client.session.closed();
-  expect(host.clientMemory.usedBytes).toBe(0);
+  expect(host.serving.clientMemory.usedBytes).toBe(0);
 });
 
 test('connections may borrow unused maxmemory, which keys then cannot use', () => {
   const host = smallHost();
-  const { clientMemory } = host;
+  const { clientMemory } = host.serving;
   const fill = (): void => {
     while (clientMemory.hasCapacityFor(6 * KIB)) host.connect();
     clientMemory.refresh();
   };
   fill();
   expect([host.sessions.size, clientMemory.borrowedBytes]).toEqual([233, 0]);
-  host.clientLimits.unusedBytes = 800 * KIB;
+  host.node.settings.set('maxmemory', String(host.keyspace.heldBytes + 800 * KIB));
   fill();
   expect([host.sessions.size, clientMemory.borrowedBytes]).toEqual([333, 598 * KIB]);
 });
 
 test('growing buffers cause a measurement of the free memory before the next tick', () => {
   const host = smallHost();
-  const { clientMemory } = host;
-  host.clientLimits = { ...host.clientLimits, clientBytes: 80 * KIB * KIB };
+  const { clientMemory } = host.serving;
+  host.serving.budget = { ...host.serving.budget, clientBytes: 80 * KIB * KIB };
   clientMemory.refresh();
   let measuredCount = 0;
   clientMemory.measureFreeBytes = () => {

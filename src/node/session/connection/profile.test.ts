@@ -12,7 +12,7 @@ function standaloneHost(): TestHost {
 
 test('a command for the primary and all later input are forwarded once and in order', () => {
   const host = standaloneHost();
-  host.primaryRefusal = { kind: 'park' };
+  host.serving.routeToPrimary = () => ({ kind: 'park' });
   const client = host.connect();
   const behind = 'PING\r\n*2\r\n$3\r\nGET\r\n$1\r\n';
   client.raw(utf8(`ECHO a\r\nSET k "v w"\r\n${behind}`));
@@ -31,12 +31,12 @@ test('a command for the primary and all later input are forwarded once and in or
 
 test('a client that half-closes gets the replies to its buffered commands before the connection closes', () => {
   const host = standaloneHost();
-  host.primaryRefusal = { kind: 'park' };
+  host.serving.routeToPrimary = () => ({ kind: 'park' });
   const client = host.connect();
   client.raw(utf8('SET k v\r\nGET k\r\n'));
   client.session.endInput();
   expect(client.connection.state).toBe('open');
-  host.primaryRefusal = null;
+  host.serving.routeToPrimary = () => null;
   client.session.resume();
   expect(client.connection.take()).toBe('+OK\r\n$1\r\nv\r\n');
   expect(client.connection.state).toBe('closed');

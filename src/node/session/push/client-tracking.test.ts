@@ -17,9 +17,7 @@ const EVERYTHING = '>2\r\n$10\r\ninvalidate\r\n_\r\n';
 
 test('W10: an invalidation is sent when the change is committed', () => {
   const { host, reader, writer } = start();
-  reader.send('GET', 'k');
-  host.commit();
-  expect(reader.connection.take()).toBe('_\r\n');
+  expect(reader.send('GET', 'k')).toBe('_\r\n');
   writer.send('SET', 'k', 'v');
   expect(reader.connection.take()).toBe('');
   host.commit();
@@ -68,16 +66,16 @@ test('exporting slots invalidates caches without waiting for another write', () 
 test('above tracking-table-max-keys, a key is evicted with an invalidation that follows its value', () => {
   const { host, reader } = start();
   host.durable = false;
-  host.clientTracking.keys.limit = 2;
+  host.serving.clientTracking.keys.limit = 2;
   expect(reader.send('MGET', '{t}a', '{t}b')).toBe('*2\r\n_\r\n_\r\n');
   expect(reader.send('GET', '{t}c')).toBe(`_\r\n${invalidation('{t}a')}`);
   expect(reader.send('MGET', '{t}d', '{t}e', '{t}f')).toMatch(/^\*3\r\n_\r\n_\r\n_\r\n(>2.*){3}$/s);
-  expect(host.clientTracking.keys.size).toBe(2);
-  host.clientTracking.keys.limit = 1;
-  host.clientTracking.keepWithinLimit();
+  expect(host.serving.clientTracking.keys.size).toBe(2);
+  host.serving.clientTracking.keys.limit = 1;
+  host.serving.clientTracking.keepWithinLimit();
   host.commit();
   expect(reader.connection.take()).toMatch(/^>2.*\{t\}[a-f]\r\n$/s);
-  expect(host.clientTracking.keys.size).toBe(1);
+  expect(host.serving.clientTracking.keys.size).toBe(1);
 });
 
 test('W6: a full invalidation is sent without waiting for a commit, and later reads are tracked', () => {
@@ -87,12 +85,10 @@ test('W6: a full invalidation is sent without waiting for a commit, and later re
   reader.connection.take();
   writer.send('SET', 'k', 'v');
   host.pushes.discard();
-  host.clientTracking.invalidateAll(0);
+  host.serving.clientTracking.invalidateAll(0);
   expect(reader.connection.take()).toBe(EVERYTHING);
   host.commit();
-  reader.send('GET', 'k');
-  host.commit();
-  expect(reader.connection.take()).toBe('$1\r\nv\r\n');
+  expect(reader.send('GET', 'k')).toBe('$1\r\nv\r\n');
   writer.send('SET', 'k', 'w');
   host.commit();
   expect(reader.connection.take()).toBe(invalidation('k'));
@@ -105,7 +101,7 @@ test('W6: keys changed before a step-down are not reported to BCAST clients', ()
   writer.send('SET', 'told', 'v');
   host.keyspace.setString(new Uint8Array(1), 0, 1, new Uint8Array(1), 0, 1, 0);
   host.pushes.discard();
-  host.clientTracking.invalidateAll(0);
+  host.serving.clientTracking.invalidateAll(0);
   expect(reader.connection.take()).toBe(EVERYTHING);
   host.commit();
   expect(reader.connection.take()).toBe('');
@@ -118,8 +114,8 @@ test('a tracking client is closed if its REDIRECT target cannot receive a full i
   reader.send('CLIENT', 'TRACKING', 'ON', 'REDIRECT', redirectTarget.session.id);
   redirectTarget.session.closed();
   writer.send('SET', 'k', 'v');
-  host.clientTracking.invalidateAll(0);
+  host.serving.clientTracking.invalidateAll(0);
   expect(reader.session.ended).toBe(true);
   expect(writer.session.ended).toBe(false);
-  expect(host.clientTracking.size).toBe(0);
+  expect(host.serving.clientTracking.size).toBe(0);
 });

@@ -107,14 +107,14 @@ test('a rejected library changes nothing, and repeated replacement leaks no memo
   const client = host.connect();
   const load = (...words: string[]): string => client.send('FUNCTION', 'LOAD', ...words);
   load(counter('a', 'f'));
-  const { bytes } = host.functions;
+  const { bytes } = host.serving.functions;
   for (let i = 0; i < 400; i++) {
     expect(load('REPLACE', counter('a', 'f'))).toBe('$1\r\na\r\n');
     expect(load(counter('b', 'f'))).toBe('-ERR Function f already exists\r\n');
   }
   expect([...host.keyspace.libraries.all.keys()]).toEqual(['a']);
-  expect([host.functions.count, client.send('FCALL', 'f', 0)]).toEqual([1, ':1\r\n']);
-  expect(host.functions.bytes).toBeLessThan(bytes + 2 * 1024 * 1024);
+  expect([host.serving.functions.count, client.send('FCALL', 'f', 0)]).toEqual([1, ':1\r\n']);
+  expect(host.serving.functions.bytes).toBeLessThan(bytes + 2 * 1024 * 1024);
 });
 
 test('an endless library load times out, and only FUNCTION KILL ends an endless function', () => {
@@ -168,7 +168,7 @@ test('a function that is killed after a write keeps no state from that write', (
 test('without an interpreter, libraries are kept and calls report the missing interpreter', () => {
   const host = new TestHost();
   host.keyspace.libraries.put({ name: 'lib', source: utf8('#!lua name=lib\n') });
-  Object.assign(host, { lua: { ...host.lua, program: null } });
+  Object.assign(host.serving, { lua: { ...host.serving.lua, program: null } });
   const client = host.connect();
   expect(client.send('FUNCTION', 'LIST')).toContain('lib');
   expect(client.send('FCALL', 'f', 0)).toMatch(/^-ERR This node has no interpreter/);

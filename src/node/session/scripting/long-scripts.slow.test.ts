@@ -131,7 +131,7 @@ test('a script that cannot be undone logs nothing of its unit, and the keyspace 
   client.send('SET', 'before', 1);
   client.send('EVAL', "redis.call('HSET', 'h', 'f', 1) while true do end", 0);
   client.send('EXEC');
-  expect([host.keyspace.effects.length, host.reloads]).toEqual([0, 1]);
+  expect([host.keyspace.effects.length, host.member.role.reloading]).toEqual([0, true]);
   host.commit();
   expect(client.connection.take()).toMatch(/^-EXECABORT .*Script ended and rolled back[^\r]*\r\n$/);
 });
@@ -149,7 +149,7 @@ test('a paused script is ended if its slot has moved to another shard', () => {
   const { host, client } = start();
   host.clusterMode = true;
   client.send('EVAL_RO', "for i = 1, 1e5 do end return redis.call('GET', KEYS[1])", 1, 'k');
-  host.owns = () => false;
+  host.serving.owns = () => false;
   host.runner.resumeScript();
   expect(client.connection.take()).toMatch(/^-TRYAGAIN Script ended/);
 });
@@ -158,7 +158,7 @@ test('the texts of cached scripts are limited in bytes', () => {
   const { host, client } = start(0);
   host.node.settings.set('maxmemory', '1mb');
   for (let i = 0; i < 12; i++) client.send('SCRIPT', 'LOAD', `return ${i} --${'x'.repeat(1e6)}`);
-  expect(host.scripts.count).toBe(8);
+  expect(host.serving.scripts.count).toBe(8);
 });
 
 test('no command of another client disturbs a paused script', () => {

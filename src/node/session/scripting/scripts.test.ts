@@ -47,7 +47,7 @@ test('the caller needs permission for everything that its script does', () => {
   );
   expect(client.send('EVAL', "return redis.acl_check_cmd('GET', 'app:1')", 0)).toBe(':1\r\n');
   expect(client.send('EVAL', "return redis.acl_check_cmd('GET', 'b')", 0)).toBe('$-1\r\n');
-  expect(host.aclLog.newest(1)[0].context).toBe('lua');
+  expect(host.serving.aclLog.newest(1)[0].context).toBe('lua');
 });
 
 test('undeclared keys must be in the same slot and on this shard', () => {

@@ -1,23 +1,17 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { type TestClient, TestHost } from '#node/session/testing/host.ts';
-import { BlockedSessions } from './blocked.ts';
 
 /** A host whose replicas have each stored the batches up to some number. It records which batches were queried. */
 class Fixture {
   readonly host = new TestHost();
-  readonly blocked = new BlockedSessions(this.host);
+  readonly blocked = this.host.serving.blocked;
   /** For each replica, the newest batch on its disk. */
   held: number[] = [];
   asked: number[] = [];
 
   constructor() {
-    const { host, blocked } = this;
-    Object.assign(host, {
-      awaitWake: blocked.add.bind(blocked),
-      awaitNoWake: blocked.delete.bind(blocked),
-    });
-    Object.assign(host.node, {
+    Object.assign(this.host.node, {
       replicasHolding: (write: number) => {
         this.asked.push(write);
         return this.held.filter((batch) => batch >= write).length;
@@ -115,7 +109,6 @@ test('exactly the commands that can reply do, with random clients, replica progr
       if (due) waiting.delete(one);
     }
     expect(fixture.blocked.count).toBe(waiting.size);
-    for (const session of host.later) session.resume();
-    host.later.clear();
+    host.turn();
   }
 });

@@ -7,7 +7,7 @@ const OK_BYTES = '+OK\r\n'.length;
 
 /** Creates a session with `writes` pending replies. */
 function writer(host: TestHost, id: number, writes: number): Session {
-  const session = new Session(new TestConnection(id), host);
+  const session = new Session(new TestConnection(id), host.serving);
   const bytes = request('SET', 'k', 'v');
   for (let i = 0; i < writes; i++) session.feed(bytes, 0, bytes.length);
   return session;
@@ -21,7 +21,6 @@ test.each([
   'removing sessions in the order %i, %i, %i keeps the others and their byte total',
   (...order) => {
     const host = new TestHost();
-    host.awaitTurn = () => undefined;
     const pending = new PendingSessions();
     const sessions = [1, 2, 3].map((writes) => writer(host, writes, writes));
     for (const session of [...sessions, ...sessions]) pending.update(session);
