@@ -1,11 +1,13 @@
 /** Tests how a shard reacts to the cost of cold values: replicas with a slow tier, and the length of a replay. */
 import { expect, test } from 'vitest';
+import { Prng } from '#base/prng.ts';
 import { ask, pass } from './clients/ask.ts';
 import type { SimMember } from './parts/member.ts';
 import type { ShardOptions } from './parts/shard-options.ts';
 import { SimShard } from './parts/shard.ts';
 
 const KEYS = 600;
+const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 
 function coldShard(options: ShardOptions) {
   const shard = new SimShard({ ...options, isTiered: true });
@@ -84,3 +86,27 @@ test('small changes to cold values lead to a snapshot early, and reads do not', 
   pass(shard, 2000);
   expect(confirmedIndex()).toBeGreaterThan(0);
 });
+
+test.each(['command', 'pipeline', 'transaction'])(
+  `each data member counts the size of the cold values that a %s changes (seed ${SEED})`,
+  (form) => {
+    const random = new Prng(SEED);
+    const { shard, primary, client, replicas } = coldShard({ seed: SEED });
+    const keys = Array.from({ length: 20 + random.below(20) }, (_, i) => `{a}${i}`);
+    const valueBytes = 2000 + random.below(1500);
+    for (const key of keys) ask(shard, client, 'RPUSH', key, 'x'.repeat(valueBytes));
+    pass(shard, 500);
+    if (form === 'transaction') client.command('MULTI');
+    for (const key of keys) {
+      client.command('RPUSH', key, 'y');
+      if (form === 'command') pass(shard, 100);
+    }
+    if (form === 'transaction') client.command('EXEC');
+    pass(shard, 3000);
+    for (const { member } of [primary, ...replicas]) {
+      const bytesPerKey = (member?.keyspace.tier?.costs.replayBytes ?? 0) / keys.length;
+      expect(bytesPerKey).toBeGreaterThan(4 * valueBytes);
+      expect(bytesPerKey).toBeLessThan(12 * valueBytes);
+    }
+  },
+);

@@ -159,9 +159,6 @@ export class ColdKeys<S extends ColdClient> {
     this.#visit(session, entry, args, waiter);
     if (waiter.pending === 0) return null;
     this.#bulkBytes += bulkBytes;
-    const { isWrite, mayReplicate } = entry;
-    const writes = entry.isExec ? session.transaction.writes : isWrite || mayReplicate;
-    if (writes) this.#tier.loadsForWrites += waiter.pending;
     session.coldWait = { args: session.park(entry, args), waiter };
     this.#waiting.add(session);
     this.#requestAhead(session);

@@ -6,7 +6,7 @@ import {
   FIRST_PART,
   KIND_EFFECTS,
 } from '#storage/feed/payload.ts';
-import { requestForEffects } from '#storage/keyspace/tier/effects-ahead.ts';
+import { NeededKeys } from '#storage/keyspace/tier/needed-keys.ts';
 import { LoadWaiter } from '#storage/keyspace/tier/read-ahead.ts';
 import type { Tier } from '#storage/keyspace/tier/tier.ts';
 
@@ -40,6 +40,12 @@ export class EntriesAhead {
     return this.#loads.pending === 0;
   }
 
+  /** Counts the loads that a replay of this applied entry would repeat. */
+  countLoads(entry: Entry): void {
+    const keys = neededKeysOf(entry);
+    while (keys?.next() === true) this.#tier.countForReplay(entry.payload, keys.start, keys.end);
+  }
+
   /** Forgets the requests, because the log is applied again. */
   reset(): void {
     this.#requestedIndex = 0;
@@ -53,14 +59,19 @@ export class EntriesAhead {
       at < entries.length && logBytes < MAX_LOG_BYTES && coldBytesLeft > 0;
       at++
     ) {
-      const { index, kind, payload } = entries[at];
+      const { index, payload } = entries[at];
       this.#requestedIndex = index;
       logBytes += payload.length;
-      if (kind !== KIND_EFFECTS || payload.length <= EFFECTS_HEADER_BYTES) continue;
-      // The later parts of a large unit start in the middle of an effect.
-      if ((effectsFlags(payload) & FIRST_PART) === 0) continue;
-      const effects = { bytes: payload, start: EFFECTS_HEADER_BYTES, end: payload.length };
-      coldBytesLeft -= requestForEffects(this.#tier, effects, coldBytesLeft, this.#loads);
+      const keys = neededKeysOf(entries[at]);
+      while (coldBytesLeft > 0 && keys?.next() === true)
+        coldBytesLeft -= this.#tier.request(payload, keys.start, keys.end, this.#loads);
     }
   }
+}
+
+function neededKeysOf({ kind, payload }: Entry): NeededKeys | null {
+  if (kind !== KIND_EFFECTS || payload.length <= EFFECTS_HEADER_BYTES) return null;
+  // The later parts of a large unit start in the middle of an effect.
+  if ((effectsFlags(payload) & FIRST_PART) === 0) return null;
+  return new NeededKeys(payload, EFFECTS_HEADER_BYTES);
 }

@@ -273,6 +273,7 @@ export class EntryApplier {
       outcome = 'foreign';
     }
     this.#decoder.decode(entry, outcome === 'foreign' ? this.#sink : null);
+    this.#ahead?.countLoads(entry);
     this.#applyMemberState(entry);
     this.appliedIndex = entry.index;
     this.bytesSinceCheckpoint =

@@ -43,11 +43,6 @@ const MAX_HEADROOM_FRACTION = 1 / 8;
  */
 const RESTED_LOGS = 8;
 const RESTED_FREE_FRACTION = 1 / 8;
-/**
- * Replaying an effect on a cold value takes as long as replaying this much log. No effect is shorter than the second.
- */
-const LOAD_LOG_BYTES = 4096;
-const MIN_EFFECT_BYTES = 8;
 
 /** The part of the member that checkpoints use. */
 export interface CheckpointOwner {
@@ -96,8 +91,8 @@ export class Checkpoints {
   /** The checkpoint index and the term of the last digest proposal. */
   #digestIndex = 0;
   #digestTerm = 0;
-  /** The tier's count of loads for writes at the last checkpoint. */
-  #loadsAtCheckpoint = 0;
+  /** The tier's replay cost at the last checkpoint. */
+  #loadBytesAtCheckpoint = 0;
 
   constructor(owner: CheckpointOwner, parts: CheckpointParts) {
     this.#owner = owner;
@@ -159,7 +154,7 @@ export class Checkpoints {
     const { caughtUpOnce, ahead } = this.#owner;
     this.#checkpointIndex = index;
     this.#checkpointTerm = term;
-    this.#loadsAtCheckpoint = this.#parts.keyspace?.tier?.loadsForWrites ?? 0;
+    this.#loadBytesAtCheckpoint = this.#parts.keyspace?.tier?.costs.replayBytes ?? 0;
     // Skip checkpoints that are replayed at startup, and those that the keyspace has already passed because this member
     // executed later commands as primary.
     if (!caughtUpOnce || ahead) return;
@@ -313,9 +308,7 @@ export class Checkpoints {
    * The cost of the loads that a replay would repeat, in bytes of log. Small changes to cold values make a short log.
    */
   get #loadBytes(): number {
-    const { keyspace, applier } = this.#parts;
-    const loads = (keyspace?.tier?.loadsForWrites ?? 0) - this.#loadsAtCheckpoint;
-    return LOAD_LOG_BYTES * Math.min(loads, applier.bytesSinceCheckpoint / MIN_EFFECT_BYTES);
+    return (this.#parts.keyspace?.tier?.costs.replayBytes ?? 0) - this.#loadBytesAtCheckpoint;
   }
 
   /** Bytes of log after which the next checkpoint is due. */

@@ -25,6 +25,7 @@ import type { ValueBuilder } from '#storage/keyspace/types/value-builder.ts';
 import { Values } from '#storage/keyspace/values.ts';
 import type { TierFile } from './file.ts';
 import { ItemReader, ItemWriter } from './item.ts';
+import { LoadCosts } from './load-costs.ts';
 import { newBuffer, type Segment, type SegmentBuffer, type Segments } from './segments.ts';
 import { MAX_LOADED_BYTES, STUB_VALUE_BYTES } from './stub.ts';
 import type { TierStore } from './tier-store.ts';
@@ -47,6 +48,7 @@ export class ColdRecords {
   blockingReadBytes = 0;
   /** The number of stubs, including those that wait to be freed. */
   stubCount = 0;
+  readonly costs = new LoadCosts();
   readonly #store: TierStore;
   readonly #segments: Segments;
   readonly #file: TierFile;
@@ -190,6 +192,7 @@ export class ColdRecords {
     const record = type === TYPE_STRING ? this.#buildString() : this.#buildCollection(type);
     this.#exchange(stub, record, index, slot, hash);
     index.addColdBytes(slot, -stubs.savedBytesOf(stub));
+    this.costs.add(hash, stubs.loadedBytesOf(stub), type === TYPE_STRING);
     this.release(stub);
     arena.free(stub);
     this.loads++;

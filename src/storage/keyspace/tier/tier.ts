@@ -11,6 +11,7 @@ import { SLOT_SPAN, type SlotIndex } from '#storage/keyspace/slot-index.ts';
 import { ColdRecords, MIN_VALUE_BYTES } from './cold-records.ts';
 import type { TierFile } from './file.ts';
 import { emitItem } from './item-emitter.ts';
+import type { LoadCosts } from './load-costs.ts';
 import { type LoadWaiter, ReadAhead } from './read-ahead.ts';
 import { Segments, WRITE_BUFFERS } from './segments.ts';
 import { Spiller } from './spiller.ts';
@@ -73,8 +74,6 @@ export class LoadRefusedError extends Error {
 }
 
 export class Tier {
-  /** The number of loads that writes needed. A replay of the log repeats them. */
-  loadsForWrites = 0;
   readonly onProgress: () => void;
   readonly #store: TierStore;
   readonly #file: TierFile;
@@ -89,7 +88,7 @@ export class Tier {
   #limitBytes = 0;
   #reportedBlockedMs = 0;
   #undeclaredBytesLeft = Infinity;
-  #blockingLoadsBefore = 0;
+  #costBeforeBytes = 0;
   #eagerCalls = 0;
   /** The memory that lookups have loaded since the last {@link work}. */
   #recentlyLoadedBytes = 0;
@@ -319,15 +318,30 @@ export class Tier {
     return this.#records.blockingReads;
   }
 
+  get costs(): Readonly<Pick<LoadCosts, 'replayBytes' | 'totalBytes'>> {
+    return this.#records.costs;
+  }
+
+  /** Records that a committed effect needs the value of this key. */
+  countForReplay(bytes: Uint8Array, start: number, end: number): void {
+    const { costs } = this.#records;
+    costs.replayBytes += costs.take(this.#store.table.hashOf(bytes, start, end));
+  }
+
   /** @param maxUndeclaredBytes the memory that the command may load for keys that it finds by a pattern. */
   beginCommand(maxUndeclaredBytes: number): void {
     this.#undeclaredBytesLeft = maxUndeclaredBytes;
-    this.#blockingLoadsBefore = this.blockingLoads;
+    this.#costBeforeBytes = this.costs.totalBytes;
   }
 
   /** Calls {@link relieve}. Returns the whole milliseconds for which the file has blocked since the last command. */
   endCommand(isWrite: boolean): number {
-    if (isWrite) this.loadsForWrites += this.blockingLoads - this.#blockingLoadsBefore;
+    const { costs } = this.#records;
+    if (isWrite && costs.totalBytes > this.#costBeforeBytes) {
+      // These loads count at once, because a script may load any number of values before its entry is committed.
+      costs.replayBytes += costs.totalBytes - this.#costBeforeBytes;
+      costs.take(this.#store.hash);
+    }
     this.relieve();
     const blockedMs = Math.floor(this.#file.blockedMs) - this.#reportedBlockedMs;
     this.#reportedBlockedMs += blockedMs;
