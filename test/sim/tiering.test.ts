@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { ask, pass } from './clients/ask.ts';
+import { ReplyError } from './clients/client.ts';
 import type { SimMember } from './parts/member.ts';
 import type { ShardOptions } from './parts/shard-options.ts';
 import { SimShard } from './parts/shard.ts';
@@ -9,11 +10,11 @@ import { SimShard } from './parts/shard.ts';
 const KEYS = 600;
 const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 
-function coldShard(options: ShardOptions) {
+function coldShard(options: ShardOptions, keyCount = KEYS) {
   const shard = new SimShard({ ...options, isTiered: true });
   const primary = shard.ready();
   const client = shard.connect(primary);
-  for (let i = 0; i < KEYS; i++) ask(shard, client, 'SET', `k${i}`, 'value');
+  for (let i = 0; i < keyCount; i++) ask(shard, client, 'SET', `k${i}`, 'value');
   pass(shard, 500);
   const replicas = shard.members.filter((node) => node !== primary && node.kind === 'data');
   let next = 0;
@@ -91,7 +92,7 @@ test.each(['command', 'pipeline', 'transaction'])(
   `each data member counts the size of the cold values that a %s changes (seed ${SEED})`,
   (form) => {
     const random = new Prng(SEED);
-    const { shard, primary, client, replicas } = coldShard({ seed: SEED });
+    const { shard, primary, client, replicas } = coldShard({ seed: SEED }, 0);
     const keys = Array.from({ length: 20 + random.below(20) }, (_, i) => `{a}${i}`);
     const valueBytes = 2000 + random.below(1500);
     for (const key of keys) ask(shard, client, 'RPUSH', key, 'x'.repeat(valueBytes));
@@ -108,5 +109,49 @@ test.each(['command', 'pipeline', 'transaction'])(
       expect(bytesPerKey).toBeGreaterThan(4 * valueBytes);
       expect(bytesPerKey).toBeLessThan(12 * valueBytes);
     }
+  },
+);
+
+test.each([0, 1, 2, 3].map((n) => SEED + n))(
+  'a replica applies a large unit in slices of loads, and no read sees a part of it (seed %i)',
+  (seed) => {
+    const random = new Prng(seed);
+    const clusterMode = seed % 2 === 0;
+    const limits = { maxEntryBytes: seed % 4 < 2 ? 300 : 1 << 16 };
+    const { shard, client, replicas } = coldShard({ seed, clusterMode, limits }, 0);
+    const [replica] = replicas;
+    const { member } = replica;
+    const tier = member?.keyspace.tier;
+    if (!member || !tier) throw new Error('the replica has no tier');
+    const keys = Array.from({ length: 60 + random.below(60) }, (_, i) => `{a}${i}`);
+    for (const key of keys) ask(shard, client, 'SET', key, 'x');
+    pass(shard, 500);
+    const reader = shard.connect(replica);
+    ask(shard, reader, 'READONLY');
+    const rounds = 2 + random.below(3);
+    for (let round = 0; round < rounds; round++) {
+      client.command('MULTI');
+      for (const key of keys) client.command('APPEND', key, 'x');
+      client.command('EXEC');
+    }
+    let [loads, mostLoads, reads] = [tier.statistics.loads, 0, 0];
+    // One step is one event-loop iteration.
+    for (const endMs = shard.world.nowMs + 2000; shard.world.nowMs < endMs; pass(shard, 0.01)) {
+      mostLoads = Math.max(mostLoads, tier.statistics.loads - loads);
+      ({ loads } = tier.statistics);
+      if (member.applier.isMidEntry && reader.replies.length > reads) {
+        reader.command('MGET', keys[0], keys[keys.length - 1]);
+        reads++;
+      }
+    }
+    expect(mostLoads).toBeLessThan(10);
+    expect(reads).toBeGreaterThan(0);
+    expect(reader.replies).toHaveLength(1 + reads);
+    for (const reply of reader.replies.slice(1)) {
+      const isMoved = clusterMode && reply instanceof ReplyError && reply.line.startsWith('MOVED');
+      expect(isMoved || (Array.isArray(reply) && reply[0] === reply[1])).toBe(true);
+    }
+    expect(ask(shard, reader, 'STRLEN', keys[0])).toBe(1 + rounds);
+    expect(shard.divergence()).toEqual([]);
   },
 );

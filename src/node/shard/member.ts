@@ -290,6 +290,7 @@ export class Member implements MemberState {
   turn(): void {
     if (compactIfUrgent(this.keyspace, this.#ports.clock)) this.#ports.wake();
     this.#clients.turnStarted();
+    this.applier.turnStarted();
     this.raft.endDeferralIfDue(this.#clients.turnMs);
     this.#batchCloser.closeIfDue();
     this.#advance();

@@ -13,6 +13,7 @@ import { PEER_FRAME_SEARCH } from './ports.ts';
 
 export type SearchMember = Pick<
   MemberState,
+  | 'applier'
   | 'batches'
   | 'keyspace'
   | 'leaseHolds'
@@ -100,7 +101,7 @@ export class MemberSearchHost implements SearchHost {
   }
 
   get holdsReads(): boolean {
-    return this.#member.slotMigration.migrations.keepsKeys;
+    return this.#member.slotMigration.migrations.keepsKeys || this.#member.applier.isMidEntry;
   }
 
   get mayWrite(): boolean {

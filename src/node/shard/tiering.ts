@@ -107,7 +107,8 @@ export class Tiering {
   /** Call it at the end of each event-loop iteration. Returns true if another iteration should follow. */
   turn(): boolean {
     const { tier, clock } = this.#parts;
-    if (!tier.work()) return false;
+    // An entry that uses the same values many times would otherwise load them again after each pause.
+    if (this.#member.applier.isMidEntry || !tier.work()) return false;
     const endMs = clock.monotonicMs() + (tier.mustWait ? URGENT_WORK_MS : WORK_MS);
     for (let left = MAX_SLICES; left > 0 && clock.monotonicMs() < endMs && tier.work(); left--);
     return true;

@@ -35,6 +35,8 @@ import {
 export interface EffectsSink {
   /** bytes[start, end) are complete execution units, possibly none. They are valid only during the call. */
   effects(bytes: Uint8Array, start: number, end: number): void;
+  /** True after `effects` if a joined unit must stay valid until {@link EntryDecoder.releaseUnit}. */
+  readonly isPaused?: boolean;
   /** An effects entry is malformed, or its unit began before the first decoded entry. */
   skipped(reason: string): void;
 }
@@ -128,7 +130,12 @@ export class EntryDecoder {
     if ((flags & LAST_PART) === 0) return;
     this.#isJoining = false;
     sink.effects(parts.bytes, 0, parts.length);
-    parts.clear();
+    if (sink.isPaused !== true) parts.clear();
+  }
+
+  /** Frees the unit that a paused sink has kept. Call it before the next entry is decoded. */
+  releaseUnit(): void {
+    this.#parts.clear();
   }
 
   #dropParts(): void {

@@ -387,12 +387,16 @@ export class KeyspaceCore {
     return this.store.conflicts;
   }
 
-  /** Applies the committed effects in bytes[start, end). An effect that does not fit is skipped and reported. */
-  apply(bytes: Uint8Array, start: number, end: number): void {
+  /**
+   * Applies the committed effects in bytes[start, end). An effect that does not fit is skipped and reported. Returns
+   * `end`, or with `mayPause` the position of the next effect after one slice of loads from the tier.
+   */
+  apply(bytes: Uint8Array, start: number, end: number, mayPause = false): number {
     invariant(!this.recording, 'effects are applied only while recording is off');
     this.store.accessTimes.noTouch = false;
-    this.#applier.apply(bytes, start, end);
+    const at = this.#applier.apply(bytes, start, end, mayPause);
     this.store.forget();
+    return at;
   }
 
   /** Like {@link apply}, for the effects of another cluster on a primary. `refuse` throws at the first conflict. */

@@ -13,13 +13,14 @@ import type { Proxying } from './proxying.ts';
 import { CLUSTER_DOWN, READ_ONLY, STALE } from './refusals.ts';
 import type { ServingView } from './serving-view.ts';
 
-export type RoutingMember = Pick<MemberState, 'parking' | 'slotMigration' | 'state'>;
+export type RoutingMember = Pick<MemberState, 'applier' | 'parking' | 'slotMigration' | 'state'>;
 
 interface RoutingHost
   extends Pick<
     ServingView,
     'electing' | 'freshReplica' | 'gate' | 'owns' | 'replicaRead' | 'runner'
   > {
+  readonly clusterMode: boolean;
   readonly migrationWaiters: MigrationWaiters;
   readonly proxying: Proxying;
 }
@@ -85,9 +86,10 @@ export class Routing {
 
   /** Commands would still be parked. */
   get #mustPark(): boolean {
-    const { state } = this.#member;
+    const { applier, state } = this.#member;
     const host = this.#host;
     if (state === 'primary') return !host.gate.allows('parkedCommands');
+    if (applier.isMidEntry && !applier.isMidLongEntry) return true;
     return host.runner.holdsCommands || state === 'pending' || host.electing;
   }
 
@@ -120,7 +122,10 @@ export class Routing {
     if (member.state === 'pending') return PARK;
     if (!write && (session.readOnly || slot < 0)) {
       host.replicaRead();
-      return host.freshReplica ? null : STALE;
+      if (!host.freshReplica) return STALE;
+      if (!member.applier.isMidEntry) return null;
+      const redirects = member.applier.isMidLongEntry && slot >= 0 && host.clusterMode;
+      return (redirects ? this.#routes.toPrimary(session.connection.listener) : null) ?? PARK;
     }
     if (slot < 0) return READ_ONLY;
     const moved = this.#routes.toPrimary(session.connection.listener);

@@ -449,7 +449,7 @@ export class ServingHost implements ClientSide, ServingView, Clients {
 
   #pollBlocked(): void {
     this.blocked.poll(this.turnMs);
-    if (this.servesWaiting) this.runner.waker.serve();
+    if (this.servesWaiting && !this.#member.applier.isMidEntry) this.runner.waker.serve();
   }
 
   #readClocks(): void {

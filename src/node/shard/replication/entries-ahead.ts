@@ -1,4 +1,7 @@
-/** Loads the cold values of the next log entries in parallel, so that applying the entries does not block. */
+/**
+ * Loads the cold values of the next log entries in parallel, so that applying the entries rarely blocks. It also limits
+ * the loads of one event-loop iteration to a slice.
+ */
 import type { Entry } from '#protocol/log/entry.ts';
 import {
   EFFECTS_HEADER_BYTES,
@@ -19,6 +22,7 @@ export class EntriesAhead {
   readonly #loads = new LoadWaiter();
   /** The values of the entries up to this index have been requested. */
   #requestedIndex = 0;
+  #sliceEndBytes = 0;
 
   constructor(tier: Tier) {
     this.#tier = tier;
@@ -31,6 +35,18 @@ export class EntriesAhead {
 
   get isWaiting(): boolean {
     return this.#loads.pending > 0 || this.lacksMemory;
+  }
+
+  get isSliceOver(): boolean {
+    return this.#tier.costs.totalBytes >= this.#sliceEndBytes;
+  }
+
+  startSlice(): void {
+    this.#sliceEndBytes = this.#tier.sliceEndBytes;
+  }
+
+  endSlice(): void {
+    this.#sliceEndBytes = 0;
   }
 
   /** Returns true if `entries[at]` can be applied now. */

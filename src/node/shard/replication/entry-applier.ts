@@ -9,9 +9,11 @@
  *   are undone; if that is impossible, the keyspace is rebuilt from the snapshot and the log (W6).
  * - An execution unit that spans several entries is applied when its last entry is committed, or not at all (W4).
  * - No entry is applied to a partially loaded snapshot: `appliedIndex` stays 0 until loading ends.
+ * - An entry that loads many cold values is applied over several event-loop iterations. No client may read the keyspace
+ *   until `isMidEntry` is false again.
  */
 import { invariant } from '#base/invariant.ts';
-import { type DecoderEvents, type EffectsSink, EntryDecoder } from '#storage/feed/decoder.ts';
+import { type DecoderEvents, EntryDecoder } from '#storage/feed/decoder.ts';
 import {
   decodeSettings,
   EFFECTS_HEADER_BYTES,
@@ -28,6 +30,7 @@ import type { Restore } from '#node/shard/snapshots/restore.ts';
 import type { SnapshotHead } from '#storage/snapshot/format.ts';
 import type { Batches } from './batches.ts';
 import { EntriesAhead } from './entries-ahead.ts';
+import { KeyspaceSink } from './keyspace-sink.ts';
 
 /** The log on disk, from which the keyspace can be rebuilt. */
 export interface DurableLog {
@@ -62,6 +65,8 @@ const MAX_BACKLOG_ENTRIES = 10_000;
 const SLICE_BYTES = 1 << 20;
 /** The most entry bytes that stay queued while the applier waits for the tier. */
 const MAX_WAITING_BYTES = 8 << 20;
+/** An entry counts as long after this many slices of loads, which take about 20 ms each. */
+const LONG_ENTRY_SLICES = 5;
 
 export class EntryApplier {
   appliedIndex: number;
@@ -69,7 +74,7 @@ export class EntryApplier {
   committedIndex: number;
   readonly #decoder: EntryDecoder;
   /** Applies effects to the keyspace; null on a log member. */
-  readonly #sink: EffectsSink | null;
+  readonly #sink: KeyspaceSink | null;
   readonly #log: DurableLog;
   /** Null on a log member. */
   readonly #keyspace: Keyspace | null;
@@ -81,6 +86,8 @@ export class EntryApplier {
   #queue: Entry[] = [];
   #queueAt = 0;
   #rebuildUpTo = 0;
+  /** The partly applied entry, and the number of its slices so far. */
+  #paused: { readonly entry: Entry; slices: number } | null = null;
   /** The snapshot that is being loaded. No entry is applied until it is complete. */
   #restore: Restore | null = null;
   /** Bytes of entries applied since the last checkpoint. */
@@ -109,7 +116,7 @@ export class EntryApplier {
     this.#batches = batches;
     this.#events = events;
     this.#decoder = new EntryDecoder(events);
-    this.#sink = keyspace === null ? null : keyspaceSink(keyspace, this.#decoder);
+    this.#sink = keyspace === null ? null : new KeyspaceSink(keyspace, this.#decoder);
   }
 
   /** The highest time that an entry carried, in milliseconds since the Unix epoch (rule W8). */
@@ -134,6 +141,21 @@ export class EntryApplier {
   /** A snapshot is being loaded. Entries that are committed meanwhile are read from disk afterward. */
   get loading(): boolean {
     return this.#restore !== null;
+  }
+
+  /** The keyspace holds only a part of an entry's effects. */
+  get isMidEntry(): boolean {
+    return this.#paused !== null;
+  }
+
+  /** Like {@link isMidEntry}, and readers have waited long enough. */
+  get isMidLongEntry(): boolean {
+    return this.#paused !== null && this.#paused.slices >= LONG_ENTRY_SLICES;
+  }
+
+  /** Allows the next slice of loads. Call it in each event-loop iteration, after parked commands were retried. */
+  turnStarted(): void {
+    this.#ahead?.startSlice();
   }
 
   /** The payloads of entries up to this index are no longer needed. */
@@ -162,6 +184,8 @@ export class EntryApplier {
       this.#forgetQueue();
       return true;
     }
+    if (this.#mustYield) return true;
+    if (this.#paused !== null) return this.#resume(this.#paused);
     const next = this.appliedIndex + 1;
     const head = this.#queueAt < this.#queue.length ? this.#queue[this.#queueAt].index : 0;
     return head === next ? this.#runQueue() : this.#runDisk(next, head);
@@ -171,6 +195,8 @@ export class EntryApplier {
   rebuild(restore: Restore | null): void {
     this.#keyspace?.clear();
     this.#ahead?.reset();
+    this.#sink?.reset();
+    this.#paused = null;
     this.#batches.abandon();
     this.#forgetQueue();
     this.appliedIndex = 0;
@@ -207,6 +233,23 @@ export class EntryApplier {
     this.#decoder.begin(head);
   }
 
+  /** This event-loop iteration has used its slice of loads. A paused entry always has. */
+  get #mustYield(): boolean {
+    return this.#ahead?.isSliceOver === true && this.#keyspace?.recording === false;
+  }
+
+  #resume(paused: { readonly entry: Entry; slices: number }): true {
+    paused.slices++;
+    // The last slice also ends the iteration, so that parked reads run before the next entry can pause.
+    this.#ahead?.endSlice();
+    if (this.#sink?.resume() === true) {
+      this.#sink.reset();
+      this.#paused = null;
+      this.#finish(paused.entry, false);
+    }
+    return true;
+  }
+
   #runQueue(): boolean {
     let bytes = 0;
     while (this.#queueAt < this.#queue.length) {
@@ -215,7 +258,8 @@ export class EntryApplier {
       bytes += entry.payload.length;
       if (!this.#apply(entry)) return true;
       this.#queueAt++;
-      if (bytes > SLICE_BYTES) return true;
+      if (this.#queueAt === this.#queue.length) break;
+      if (bytes > SLICE_BYTES || this.#mustYield) return true;
     }
     this.#forgetQueue();
     return !this.caughtUp;
@@ -257,7 +301,7 @@ export class EntryApplier {
     invariant(entries.length > 0 && entries[0].index === next, 'a committed entry can be read');
     for (let at = 0; at < entries.length; at++) {
       if (!this.#isReady(entries, at)) return this.#waitWithQueue();
-      if (!this.#apply(entries[at])) return true;
+      if (!this.#apply(entries[at]) || this.#mustYield) return true;
     }
     return !this.caughtUp;
   }
@@ -273,15 +317,26 @@ export class EntryApplier {
       outcome = 'foreign';
     }
     this.#decoder.decode(entry, outcome === 'foreign' ? this.#sink : null);
+    if (this.#sink?.isPaused === true) {
+      const { index, term, kind } = entry;
+      const payload = new Uint8Array(entry.payload);
+      this.#sink.move(entry.payload, payload);
+      this.#paused = { entry: { index, term, kind, payload }, slices: 1 };
+    } else {
+      this.#finish(entry, outcome === 'executed');
+    }
+    return true;
+  }
+
+  #finish(entry: Entry, wasExecuted: boolean): void {
     this.#ahead?.countLoads(entry);
     this.#applyMemberState(entry);
     this.appliedIndex = entry.index;
     this.bytesSinceCheckpoint =
       entry.kind === KIND_CHECKPOINT ? 0 : this.bytesSinceCheckpoint + this.#countedBytes(entry);
     if (entry.kind === KIND_CHECKPOINT) this.#events.checkpoint(entry.index, entry.term);
-    if (outcome === 'executed') this.#batches.advance(entry.index);
+    if (wasExecuted) this.#batches.advance(entry.index);
     this.#events.applied(entry.index, entry.term);
-    return true;
   }
 
   #countedBytes(entry: Entry): number {
@@ -307,16 +362,4 @@ export class EntryApplier {
     if (undone) this.#batches.abandon();
     return undone;
   }
-}
-
-function keyspaceSink(keyspace: Keyspace, decoder: EntryDecoder): EffectsSink {
-  return {
-    effects: (bytes, start, end) => {
-      // A primary decodes its own idle entries, possibly in the middle of a paused script.
-      if (start === end) return;
-      keyspace.nowMs = decoder.shardTimeMs;
-      keyspace.apply(bytes, start, end);
-    },
-    skipped: (reason) => keyspace.conflicts.report(null, reason),
-  };
 }

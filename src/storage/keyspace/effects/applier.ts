@@ -48,18 +48,21 @@ export class EffectApplier {
     this.#check = new EffectCheck(store);
   }
 
-  /** Applies every effect in bytes[start, end). */
-  apply(bytes: Uint8Array, start: number, end: number): void {
+  /** Applies the effects in bytes[start, end) and returns where it stopped. `mayPause` allows one slice of loads. */
+  apply(bytes: Uint8Array, start: number, end: number, mayPause = false): number {
     this.#open(bytes, start, end);
     const reader = this.#reader;
     const { tier } = this.#store;
+    const sliceEndBytes = tier === null ? 0 : tier.sliceEndBytes;
     let completeTo = start;
     try {
       while (reader.left > 0) {
         if (reader.at >= completeTo) completeTo = this.#prefetcher.read(bytes, reader.at, end);
         if (reader.at >= completeTo) throw new TruncatedError(MALFORMED);
         this.#applyChecked(reader.uint8() as EffectOp);
-        if (tier !== null) tier.relieve();
+        if (tier === null) continue;
+        tier.relieve();
+        if (mayPause && tier.costs.totalBytes >= sliceEndBytes) return reader.at;
       }
     } catch (error) {
       // Operands are read before the key changes, so a truncated effect has changed nothing.
@@ -68,6 +71,7 @@ export class EffectApplier {
     } finally {
       this.#store.prefetcher.forget();
     }
+    return end;
   }
 
   #applyChecked(op: EffectOp): void {

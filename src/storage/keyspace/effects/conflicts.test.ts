@@ -13,7 +13,7 @@ const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 /** A replica that has applied what these commands log, and the conflicts that it reports from now on. */
 function replicaOf(lines: readonly string[], hashSeed: readonly [number, number] = [1, 2]) {
   const driver = new Driver('replica', hashSeed);
-  const apply = (effects: Uint8Array): void => driver.keyspace.apply(effects, 0, effects.length);
+  const apply = (effects: Uint8Array): number => driver.keyspace.apply(effects, 0, effects.length);
   apply(effectsOf(lines));
   const conflicts: string[] = [];
   driver.keyspace.conflicts.listener = ({ key, reason }) =>

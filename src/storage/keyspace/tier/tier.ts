@@ -322,6 +322,11 @@ export class Tier {
     return this.#records.costs;
   }
 
+  /** The total cost of loads at which a slice of work that starts now should end. */
+  get sliceEndBytes(): number {
+    return this.costs.totalBytes + this.#file.segmentBytes / 2;
+  }
+
   /** Records that a committed effect needs the value of this key. */
   countForReplay(bytes: Uint8Array, start: number, end: number): void {
     const { costs } = this.#records;
