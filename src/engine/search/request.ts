@@ -30,6 +30,8 @@ export interface Request {
   readonly allowsMissingShards: boolean;
   /** See {@link Plan.skipsRows}. */
   readonly skipsRows: boolean;
+  /** See {@link Plan.readsCandidates}. */
+  readonly readsCandidates: boolean;
   readonly cursor: CursorOptions | null;
   /**
    * Indexes all earlier changes, and then searches the flagged slots, or all for null. Each key counts at most once, in
@@ -55,6 +57,7 @@ export function parseRequest(
     timeoutMs: plan.options.timeoutMs,
     allowsMissingShards: plan.options.allowsMissingShards,
     skipsRows: plan.skipsRows ?? false,
+    readsCandidates: plan.readsCandidates ?? false,
     cursor: plan.cursor ?? null,
     run: (index, slots, pass) =>
       index.read((indexer) => runPlan(plan, new QueryContext(indexer, slots), pass)),

@@ -81,7 +81,9 @@ export class Coordinator {
     if (request.cursor === null) {
       const run = (pass: Pass): Task<Merged> =>
         this.#runPass(job, index.id, stringOf(args[1]), request, args, pass);
-      return (yield* request.skipsRows ? runPage(run) : run(WHOLE)).write;
+      const isTiered = this.#host.keyspace.tier !== null;
+      const ranksFirst = request.skipsRows || (isTiered && request.readsCandidates);
+      return (yield* ranksFirst ? runPage(run) : run(WHOLE)).write;
     }
     // An alias may move to another index while the cursor is open.
     return yield* this.cursors.open(job, index.id, request.cursor, (current, pass) =>

@@ -21,6 +21,7 @@ import {
   MAX_INDEXED_BYTES,
   TOO_LARGE,
 } from './document-reader.ts';
+import { hasSortTerms, sortTermOf } from './sort-values.ts';
 
 /** The dictionary of the times at which documents must be read again. */
 export const EXPIRY_DICTIONARY = 0;
@@ -42,6 +43,8 @@ export interface AnalyzedDocument {
 
 export class Analyzer {
   readonly dictionaryCount: number;
+  /** The dictionaries of sort values, by field number. Each has one term for each indexed document. */
+  readonly sortDictionaries = new Map<number, number>();
   readonly #schema: IndexSchema;
   readonly #filter: DocumentFilter | null;
   readonly #stopWords: ReadonlySet<string>;
@@ -57,6 +60,8 @@ export class Analyzer {
     this.#language = schema.language;
     this.#stopWords = stopWordsOf(schema);
     this.#stemDictionaries = schema.fields.map(({ type }) => (type === 'TEXT' ? count++ : -1));
+    for (const field of schema.fields)
+      if (hasSortTerms(field)) this.sortDictionaries.set(field.number, count++);
     this.dictionaryCount = count;
   }
 
@@ -86,6 +91,8 @@ export class Analyzer {
       if (termCount > MAX_TERMS)
         throw new IndexingError(field, `the document has more than ${MAX_TERMS} terms`);
     }
+    for (const [number, dictionary] of this.sortDictionaries)
+      document.terms[dictionary].push(sortTermOf(reader, this.#schema.fields[number]));
     return document;
   }
 

@@ -2,6 +2,11 @@
 import { latin1 } from '#base/bytes.ts';
 import { dictionaryOf } from '#engine/search/documents/analyzer.ts';
 import { type DocumentReader, loadSetting } from '#engine/search/documents/document-reader.ts';
+import {
+  NOT_STORED,
+  operandOfSortTerm,
+  textOfSortTerm,
+} from '#engine/search/documents/sort-values.ts';
 import { BYTES_PER_UNIT } from '#engine/search/limits.ts';
 import type { Query, VectorClause } from '#engine/search/query/query.ts';
 import type { Field, IndexSchema } from '#engine/search/schema/schema.ts';
@@ -132,16 +137,31 @@ export class Match implements ScoredDocument {
   operand(property: Property): string | number | null {
     if (property.kind !== 'stored' || property.field?.type === 'NUMERIC')
       return this.value(property);
+    const term = this.#sortTermOf(property);
+    if (term !== NOT_STORED) return operandOfSortTerm(term);
     return this.#read((reader, maxBytes) => reader.loadOperand(property.identifier, maxBytes));
   }
 
-  /** Returns a property as text or as a number. A NUMERIC field comes from the index, as a number. */
+  /** Returns a property as text or as a number. NUMERIC and SORTABLE fields come from the index. */
   value(property: Property): string | number | null {
     if (property.kind === 'stored' && property.field?.type === 'NUMERIC') {
       return this.#context.contents.termIndex.firstNumber(this.doc, dictionaryOf(property.field));
     }
+    const term = this.#sortTermOf(property);
+    if (term !== NOT_STORED) return textOfSortTerm(term);
     const value = this.load(property);
     return value instanceof Uint8Array ? latin1(value) : value;
+  }
+
+  #sortTermOf(property: Property): string {
+    if (property.kind !== 'stored' || property.field === undefined) return NOT_STORED;
+    const { analyzer, termIndex } = this.#context.contents;
+    const dictionary = analyzer.sortDictionaries.get(property.field.number);
+    if (dictionary === undefined) return NOT_STORED;
+    const term = termIndex.terms.text(termIndex.termAt(this.doc, dictionary, 0));
+    this.#context.budget.charge(1 + term.length / BYTES_PER_UNIT);
+    this.#context.budget.chargeBounded(term.length / BYTES_PER_BOUNDED_UNIT);
+    return term;
   }
 
   #weightedFrequencies(): number[] {

@@ -217,11 +217,14 @@ export class SearchIndex {
     const indexer = this.#currentIndexer();
     if (indexer === null) return FAILED_STATISTICS;
     const { contents, backfill } = indexer;
-    const { termIndex, vectors } = contents;
+    const { termIndex, vectors, analyzer } = contents;
+    // The dictionaries of sort values come last.
+    const sortFields = analyzer.sortDictionaries.size;
+    const searchable = termIndex.dictionaries.slice(0, analyzer.dictionaryCount - sortFields);
     return {
       documents: contents.size,
-      records: termIndex.postingCount,
-      terms: termIndex.dictionaries.reduce((sum, { size }) => sum + size, 0),
+      records: termIndex.postingCount - sortFields * contents.size,
+      terms: searchable.reduce((sum, { size }) => sum + size, 0),
       memoryBytes: this.memoryBytes,
       vectorBytes: vectors.memoryBytes,
       vectors: vectors.indexes.reduce((sum, { size }) => sum + size, 0),

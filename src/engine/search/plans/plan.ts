@@ -45,6 +45,8 @@ export interface Plan<Row extends Cell = Cell> {
   readonly options: CommonOptions;
   /** A `whole` pass would hold the fields of rows that the reply skips. */
   readonly skipsRows?: boolean;
+  /** A `whole` pass would read each document that enters the top rows, even if a later one replaces it. */
+  readonly readsCandidates?: boolean;
   readonly cursor?: CursorOptions | null;
   run(context: QueryContext, pass: Pass): Steps<{ total: number; rows: Rows<Row> }>;
   /** @param total the sum over all shards. */

@@ -66,6 +66,11 @@ export class SearchPlan implements Plan<Hit> {
     return hasContent && (query.knn?.k ?? offset + count) > count;
   }
 
+  get readsCandidates(): boolean {
+    const { sortBy, count, hasContent } = this.options;
+    return hasContent && count > 0 && sortBy !== null;
+  }
+
   *run(context: QueryContext, pass: Pass): Steps<{ total: number; rows: Hit[] }> {
     const { query, count, hasContent } = this.options;
     const { knn } = query;
