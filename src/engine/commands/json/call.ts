@@ -38,7 +38,7 @@ const PARSE_COST = 200;
 const SETUP_COST = 600;
 const MAX_CACHED_PATHS = 256;
 const MAX_CACHED_PATH_BYTES = 128;
-const cachedPaths = new Map<string, Path>();
+const pathsByDialect = { redis: new Map<string, Path>(), valkey: new Map<string, Path>() };
 
 export class JsonCall {
   readonly context: CommandContext;
@@ -72,9 +72,12 @@ export class JsonCall {
     checkPathLength(this.args.length(at));
     const text = this.args.latin1(at);
     this.budget.charge(text.length * PARSE_COST);
+    // The dialects differ only in filters.
+    const dialect = text.includes('?') ? replyDialect(this.context) : 'redis';
+    const cachedPaths = pathsByDialect[dialect];
     const cached = cachedPaths.get(text);
     if (cached !== undefined) return cached;
-    const path = parsePath(text);
+    const path = parsePath(text, dialect);
     if (cachedPaths.size === MAX_CACHED_PATHS) cachedPaths.clear();
     if (text.length <= MAX_CACHED_PATH_BYTES) cachedPaths.set(text, path);
     return path;

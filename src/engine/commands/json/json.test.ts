@@ -1,12 +1,14 @@
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import type { EngineVersion } from '#base/engine-version.ts';
+import { Prng } from '#base/prng.ts';
 import { engineOf } from '#engine/commands/server/version.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
 import { parseEventClasses } from '#storage/keyspace/key-events.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { TestHost } from '#node/session/testing/host.ts';
 
+const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 const DOCUMENT = '{"n":1,"s":"a\\n","b":true,"a":[1,2.0,[3]],"o":{"n":2.5,"z":null}}';
 
 /** Puts a reply on one line, without the lengths of bulk strings. */
@@ -252,3 +254,37 @@ test('a script can write the deepest document and receive it as nested arrays', 
   const document = `${'{"a":'.repeat(128)}1${'}'.repeat(128)}`;
   expect(client.send('EVAL', script, '1', 'k', document)).toBe(client.send('JSON.RESP', 'k'));
 });
+
+test(`only the valkey dialect applies a filter to a scalar itself (seed ${SEED})`, () => {
+  const random = new Prng(SEED);
+  const host = new TestHost();
+  const client = host.connect();
+  const send = (line: string): string => brief(client.send(...line.split(' ')));
+  for (let round = 0; round < 20; round++) {
+    const numbers = Array.from({ length: random.below(8) }, () => random.below(10));
+    const bound = random.below(10);
+    const path = `$${['[*]', '.*', '[0:9]', '..*'][random.below(4)]}[?(@>${bound})]`;
+    const above = JSON.stringify(numbers.filter((number) => number > bound));
+    send(`JSON.SET k $ ${JSON.stringify(numbers)}`);
+    host.node.settings.set('module-reply-dialect', 'redis');
+    expect(send(`JSON.GET k ${path}`)).toBe('[]');
+    host.node.settings.set('module-reply-dialect', 'valkey');
+    expect(send(`JSON.GET k ${path}`)).toBe(above);
+    expect(send(`JSON.GET k $..[?(@>${bound})]`)).toBe(above);
+    send(`JSON.DEL k ${path}`);
+    expect(send('JSON.GET k')).toBe(JSON.stringify(numbers.filter((number) => number <= bound)));
+  }
+});
+
+test.each(['length()', 'sum( )', 'index(1)', 'max($.a)', 'n + 1', 'n / $.n', 'n * 2'])(
+  '%s in a path is an error unless it is quoted',
+  (name) => {
+    const { engine } = start(JSON.stringify({ [name]: 1, 'price(usd)': 2 }));
+    for (const prefix of ['', '.', '$.', '$..', '$.a[*].']) {
+      for (const command of ['JSON.GET', 'JSON.DEL', 'JSON.TYPE'])
+        expect(engine.call(command, 'k', prefix + name)).toMatch(/^-SYNTAXERR/);
+    }
+    expect(brief(engine.call('JSON.GET', 'k', `$['${name}']`))).toBe('[1]');
+    expect(brief(engine.call('JSON.GET', 'k', '$.price(usd)'))).toBe('[2]');
+  },
+);

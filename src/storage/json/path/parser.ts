@@ -27,15 +27,20 @@ const PLAIN_NAME = /^[\w:-]+$/;
 const UNQUOTED_LITERAL = /true|false|null|-?\d[\d.eE+-]*/y;
 const STRING = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'/sy;
 const JSON_ESCAPE = /^\\["\\/bfnrtu]$/;
+/** The start of a function call or of arithmetic. Other punctuation, as in `price(usd)`, is part of a name. */
+const EXPRESSION = /\(\s*(?:\)|[$@]|$)|^(?:append|concat|index)\(|\s[-+/%]\s+(?:\d+|\$)$/;
+
+/** The dialect of a JSON command. Paths of search indexes have none, because stored schemas must stay valid. */
+type Dialect = 'redis' | 'valkey' | null;
 
 export function checkPathLength(bytes: number): void {
   checkLimit('the length of the path', bytes, MAX_PATH_BYTES);
 }
 
 /** @param text the bytes of the path as a Latin-1 string. */
-export function parsePath(text: string): Path {
+export function parsePath(text: string, dialect: Dialect = null): Path {
   checkPathLength(text.length);
-  return new PathParser(text).parse();
+  return new PathParser(text, dialect).parse();
 }
 
 /** Converts a string in single or double quotes to JSON. Unknown escapes, such as `\d`, keep their backslash. */
@@ -47,14 +52,21 @@ function asJsonString(quoted: string): string {
   return `"${inner}"`;
 }
 
+/** A recursive filter has tested each scalar as a child already. Commands require that no segment matches the root. */
+function asInValkey(segment: Segment, at: number): Segment {
+  return at === 0 || segment.isRecursive ? segment : { ...segment, testsScalars: true };
+}
+
 class PathParser {
   readonly #text: string;
+  readonly #dialect: Dialect;
   #at = 0;
   #conditions = 0;
   #filters = 0;
 
-  constructor(text: string) {
+  constructor(text: string, dialect: Dialect) {
     this.#text = text;
+    this.#dialect = dialect;
   }
 
   parse(): Path {
@@ -65,7 +77,7 @@ class PathParser {
     const first = startsWithName ? [{ isRecursive: false, selectors: [this.#shorthand()] }] : [];
     const segments = [...first, ...this.#segments()];
     if (this.#at < text.length) this.#fail("expected '.' or '['");
-    return { isLegacy, segments };
+    return { isLegacy, segments: this.#dialect === 'valkey' ? segments.map(asInValkey) : segments };
   }
 
   #segments(): Segment[] {
@@ -84,6 +96,8 @@ class PathParser {
     const name = this.#match(this.#filters > 0 ? NAME_IN_FILTER : NAME);
     if (name === null) this.#fail('expected a member name');
     if (PLAIN_NAME.test(name)) return { type: 'name', name: fromLatin1(`"${name}"`) };
+    if (this.#dialect !== null && EXPRESSION.test(name))
+      this.#fail("functions and arithmetic are not supported; write a member name as ['name']");
     return { type: 'name', name: this.#compact(quote(fromLatin1(name))) };
   }
 

@@ -20,8 +20,13 @@ export function everyMatch(
   at = 0,
 ): boolean {
   if (at === segments.length) return visit(node);
-  if (!isContainer(node)) return true;
-  const { selectors, isRecursive } = segments[at];
+  const { selectors, isRecursive, testsScalars } = segments[at];
+  if (!isContainer(node)) {
+    const isMatch =
+      testsScalars === true &&
+      selectors.some((selector) => selector.type === 'filter' && holds(selector.condition, node));
+    return !isMatch || everyMatch(node, segments, visit, at + 1);
+  }
   const next: NodeVisitor = (child) => everyMatch(child, segments, visit, at + 1);
   for (const selector of selectors) if (!everySelected(node, selector, next)) return false;
   return (

@@ -10,6 +10,8 @@ export interface Segment {
   /** True after `..`: the selectors also apply to all descendants. */
   readonly isRecursive: boolean;
   readonly selectors: readonly Selector[];
+  /** True if a filter tests a scalar itself, as in Valkey. */
+  readonly testsScalars?: boolean;
 }
 
 export interface Slice {
