@@ -1,4 +1,5 @@
 /** Implements XINFO, which reports the state of a stream, its consumer groups and their consumers. */
+import { isAtLeast } from '#base/engine-version.ts';
 import { reportedDeliveryCount } from '#storage/data/stream/delivery.ts';
 import { KEY, oneKey, pureToken, streamCommand } from '#engine/commands/define.ts';
 import { helpOf } from '#engine/commands/help.ts';
@@ -122,7 +123,7 @@ function replyProgress(context: CommandContext): void {
   if (groups.entriesRead < 0) reply.null();
   else reply.integer(groups.entriesRead);
   reply.bulkLatin1('lag');
-  const lag = groups.lag(countsTrimmed(context));
+  const lag = groups.lag(countsTrimmed(context), !isAtLeast(context.node.engine.version, '7.3'));
   if (Number.isNaN(lag)) reply.null();
   else reply.integer(lag);
 }

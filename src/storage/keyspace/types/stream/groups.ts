@@ -87,8 +87,8 @@ export class StreamGroups {
   }
 
   /** Number of entries that the group has not read yet; NaN if unknown. This moves the entry cursor. */
-  lag(countsTrimmed: boolean): number {
-    return lagOf(this.#stream, countsTrimmed);
+  lag(countsTrimmed: boolean, mayBeNegative = false): number {
+    return lagOf(this.#stream, countsTrimmed, mayBeNegative);
   }
 
   /** Pending entries of all consumers. */

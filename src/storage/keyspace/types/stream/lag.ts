@@ -13,15 +13,19 @@ const UNKNOWN = -1;
 
 const id = new StreamId();
 
-/** Returns how many entries the current group has not read yet, or NaN if unknown. XGROUP can make it negative. */
-export function lagOf(stream: Stream, countsTrimmed: boolean): number {
+/**
+ * Returns how many entries the current group has not read yet, or NaN if unknown. XGROUP and XSETID can leave a count
+ * of read entries above that of added ones. Such a count is ignored, unless the lag `mayBeNegative` as in Redis 7.2.
+ */
+export function lagOf(stream: Stream, countsTrimmed: boolean, mayBeNegative: boolean): number {
   const { groups, entriesAdded } = stream;
   if (entriesAdded === 0) return 0;
   const { lastDeliveredId, entriesRead } = groups;
   if (countsTrimmed && precedesEntries(stream, lastDeliveredId)) {
     return hasGapsFrom(stream, lastDeliveredId) ? Number.NaN : stream.length;
   }
-  if (entriesRead !== UNKNOWN && !hasGapsFrom(stream, lastDeliveredId)) {
+  const isKnown = entriesRead !== UNKNOWN && (mayBeNegative || entriesRead <= entriesAdded);
+  if (isKnown && !hasGapsFrom(stream, lastDeliveredId)) {
     return entriesAdded - entriesRead;
   }
   const read = entriesUpTo(stream, lastDeliveredId);
