@@ -23,7 +23,7 @@ async function buffersFor(pieceMiB: number, failure?: Error): Promise<number> {
 }
 
 test('uploads share one budget, and return it after a success or a failure', async () => {
-  expect(await buffersFor(37)).toBeLessThanOrEqual(6);
+  expect(await buffersFor(37)).toBeLessThanOrEqual(5);
   expect(await buffersFor(8, new Error('refused'))).toBe(12);
   expect(await buffersFor(8)).toBe(12);
 });

@@ -48,10 +48,10 @@ export async function gather(
 }
 
 /**
- * The memory for further buffers, which all uploads of the process share. Each upload always gets its first buffer,
+ * The memory for buffers, which all uploads of the process share. An upload gets its first buffer even if none is left,
  * because waiting for another upload could stall the snapshot that it reads.
  */
-let spareBytes = 72 << 20;
+let spareBytes = 96 << 20;
 
 export interface Sending {
   readonly size: ObjectSize;
@@ -73,7 +73,7 @@ export async function sendInPieces(
   const nextBuffer = async (): Promise<Buffer> => {
     const oldest = made < buffers && pieceBytes <= spareBytes ? undefined : inFlight.shift();
     if (oldest !== undefined) return await oldest;
-    if (made > 0) spareBytes -= pieceBytes;
+    spareBytes -= pieceBytes;
     made += 1;
     return Buffer.allocUnsafeSlow(pieceBytes);
   };
@@ -92,6 +92,6 @@ export async function sendInPieces(
     await Promise.allSettled(inFlight);
     throw error;
   } finally {
-    spareBytes += Math.max(0, made - 1) * pieceBytes;
+    spareBytes += made * pieceBytes;
   }
 }

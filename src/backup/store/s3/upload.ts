@@ -2,6 +2,7 @@
  * Uploads large objects to an S3 bucket as multipart uploads, which become visible only when complete. An upload that a
  * killed backup job left behind is invisible but costs money, so a later job aborts it.
  */
+import { Readable } from 'node:stream';
 import {
   AbortMultipartUploadCommand,
   CompleteMultipartUploadCommand,
@@ -18,6 +19,7 @@ import type { S3Connection } from './connection.ts';
 import { checksumOf, Crc32, isRefusal, type WriteMode } from './features.ts';
 
 const BUFFERS = 4;
+const SLICE_BYTES = 256 * 1024;
 /** S3's limit on the number of parts of one object. */
 const MAX_PARTS = 10_000;
 const OLD_MS = 24 * 3600_000;
@@ -51,6 +53,7 @@ export async function uploadInPieces(
         const ofPart = checksumOf(checksum, Body);
         const send = async () => {
           const command = new UploadPartCommand({ ...upload, ...ofPart, PartNumber, Body });
+          writeInSlices(command, Body);
           return await s3.client.send(command, { abortSignal: signal });
         };
         const { ETag } = await s3.requests.run(what, send, signal);
@@ -76,6 +79,21 @@ export async function uploadInPieces(
     await abort(s3, upload);
     throw error;
   }
+}
+
+/**
+ * TLS copies all bytes of one write, which would double the memory of a part. The body becomes a stream only in the
+ * last step of each attempt, because the SDK neither signs nor retries a stream.
+ */
+function writeInSlices(command: UploadPartCommand, part: Buffer): void {
+  function* slices(): Generator<Buffer> {
+    for (let at = 0; at < part.length; at += SLICE_BYTES) yield part.subarray(at, at + SLICE_BYTES);
+  }
+  command.middlewareStack.add(
+    (next) => (args) =>
+      next({ ...args, request: { ...(args.request as object), body: Readable.from(slices()) } }),
+    { step: 'deserialize', priority: 'low' },
+  );
 }
 
 /**
