@@ -7,6 +7,7 @@ import { backupPods } from './backup-pods.ts';
 import { backupLocation } from './backups.ts';
 import { external } from './external.ts';
 import { follow } from './follow/spec.ts';
+import { memberLimitFields } from './limits/spec.ts';
 import { pointInTimeRecovery, targetFields } from './point-in-time.ts';
 import {
   annotations,
@@ -486,6 +487,7 @@ const switchFields = {
 export const memoryClusterSpec = object('The desired state of the cluster.', {
   ...memoryDbFields,
   ...durabilityFields,
+  ...memberLimitFields,
   ...backupFields,
   follow,
   ...podFields,

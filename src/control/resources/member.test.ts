@@ -138,6 +138,7 @@ test('the node accepts the arguments of any member', () => {
     { port: 7000, tls: { clientAuth: 'Required' } },
     { reads: 'log' },
     { ioPath: 'portable' },
+    { maxConnections: 65_000, electionTimeoutMs: 2000, maxStallMs: 20_000 },
     { clusterMode: false },
   ];
   for (const spec of specs) {

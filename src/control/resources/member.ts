@@ -46,7 +46,7 @@ import {
   withoutEmpty,
 } from './manifest.ts';
 import { type ContainerResources, PORTABLE_MALLOC, v8Options } from './memory.ts';
-import { nodeArguments } from './node-arguments.ts';
+import { nodeArguments, timingOptions } from './node-arguments.ts';
 import {
   CONTAINER_SECURITY,
   EVICTABLE,
@@ -153,6 +153,7 @@ export function nodeOptions(context: ClusterContext, choices: MemberChoices): Pa
       ? { clientTlsDir: PATHS.clientTls, clientAuth: CLIENT_AUTH[spec.tls.clientAuth] }
       : {}),
     ...(spec.reads === 'lease' ? {} : { reads: spec.reads }),
+    ...(spec.maxConnections === undefined ? {} : { maxConnections: spec.maxConnections }),
     ...(spec.clusterMode ? {} : { clusterMode: 'no' }),
   };
   return {
@@ -174,6 +175,7 @@ export function nodeOptions(context: ClusterContext, choices: MemberChoices): Pa
     engineVersion: spec.engineVersion,
     durability: spec.durability,
     asyncLossBoundMs: spec.asyncLossBoundMs,
+    ...timingOptions(spec),
     ...(spec.ioPath === 'auto' ? {} : { ioPath: spec.ioPath }),
     ...(spec.storage.encryption.secretName === ''
       ? {}

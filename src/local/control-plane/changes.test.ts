@@ -30,6 +30,9 @@ test.for([
   ['clusterMode', true, { clusterMode: false }],
   ['tls.clientAuth', true, { tls: { clientAuth: 'Required' } }],
   ['resources.limits.memory', true, { resources: { limits: { memory: '320Mi' } } }],
+  ['maxConnections', true, { maxConnections: 500 }],
+  ['electionTimeoutMs', true, { electionTimeoutMs: 1000 }],
+  ['maxStallMs', true, { maxStallMs: 9000 }],
   ['ioPath', true, { ioPath: 'portable' }],
 ] as const)('a change of %s needs a restart: %s', ([fields, restarts, spec]) => {
   expect(differences(shop({}), shop(spec)).join(', ')).toBe(fields);

@@ -24,6 +24,7 @@ function startValues(definition: ClusterDefinition): readonly unknown[] {
   return [
     [definition.namespace, spec.engine, spec.engineVersion, spec.clusterMode],
     [spec.durability, spec.reads, spec.asyncLossBoundMs, spec.ioPath],
+    [spec.maxConnections, spec.electionTimeoutMs, spec.maxStallMs],
     [keyMemoryBytes(definition), spec.resources, spec.transactionLog.resources],
     [spec.tls.clientAuth, spec.tls.extraNames, clientCertificate, encryptionKey === null],
   ];

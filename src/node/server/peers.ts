@@ -18,7 +18,7 @@ import {
   type HeartbeatEvent,
   HeartbeatThread,
 } from '#node/net/heartbeat/heartbeat.ts';
-import { HEARTBEATS_PER_TIMEOUT } from '#node/net/heartbeat/heartbeat-side.ts';
+import { heartbeatIntervalMs } from '#node/net/heartbeat/heartbeat-side.ts';
 import type { Transport } from '#node/io/transport.ts';
 import type { PeerIdentity } from '#node/net/hello.ts';
 import { DIAL_TIMEOUT_MS, type PeerEvents, PeerLinks } from '#node/net/peers.ts';
@@ -251,7 +251,7 @@ function newHeartbeatThread({
   hostedProgram,
 }: PeerNetworkOptions): HeartbeatThread {
   const { electionTimeoutMs, maxStallMs } = options;
-  const heartbeatMs = electionTimeoutMs / HEARTBEATS_PER_TIMEOUT;
+  const heartbeatMs = heartbeatIntervalMs(electionTimeoutMs, options.leasePercent);
   return new HeartbeatThread({
     self,
     host: options.peerHost,

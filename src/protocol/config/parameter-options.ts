@@ -43,6 +43,13 @@ export const PARAMETER_OPTIONS = {
     1_000_000,
     'With an LFU policy, the idle minutes after which the frequency counter of a key is decremented; 0 disables decay.',
   ),
+  busyReplyThreshold: parameter(
+    'ms',
+    5000,
+    10,
+    60_000,
+    'Run time of a script after which other clients get BUSY instead of waiting.',
+  ),
   idleTimeoutSeconds: numberOption({
     name: 'timeout',
     unit: 's',
@@ -197,7 +204,7 @@ export const PARAMETER_OPTIONS = {
 } as const;
 
 function parameter(
-  unit: 'count' | 's' | 'µs',
+  unit: 'count' | 'ms' | 's' | 'µs',
   value: number,
   min: number,
   max: number,

@@ -359,6 +359,24 @@ spec:
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                   default: {}
+                maxConnections:
+                  description: The maximum number of client connections to each data member; 10000 if omitted. A member accepts fewer if it lacks the memory. A change restarts the members one at a time.
+                  type: integer
+                  format: int64
+                  minimum: 100
+                  maximum: 65000
+                electionTimeoutMs:
+                  description: The milliseconds without contact from the primary after which a member starts an election; 400 if omitted. A higher value tolerates longer network delays, but prolongs each failover. A change restarts the members one at a time.
+                  type: integer
+                  format: int64
+                  minimum: 400
+                  maximum: 2000
+                maxStallMs:
+                  description: The milliseconds for which one command may block a primary before the shard elects another; 5000 if omitted. A script that cannot be paused may run for half of this time. A change restarts the members one at a time.
+                  type: integer
+                  format: int64
+                  minimum: 3000
+                  maximum: 20000
                 backups:
                   description: The backup location for Snapshots of this cluster that do not set their own.
                   type: object

@@ -10,6 +10,8 @@ const LABELS: Readonly<Record<string, string>> = {
   tlsEnabled: 'TLS',
   parameterGroupName: 'Parameter group',
   subnetGroupName: 'Subnet group',
+  electionTimeoutMs: 'Election timeout (ms)',
+  maxStallMs: 'Max stall (ms)',
   asyncLossBoundMs: 'Async loss bound (ms)',
   snapshotRetentionLimit: 'Days to keep automatic backups',
   snapshotVerifyDays: 'Days between verifications',

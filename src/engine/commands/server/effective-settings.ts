@@ -13,15 +13,14 @@ export interface EffectiveSetting {
 
 /** The settings that have the same name in `spec.parameters`. */
 const PARAMETERS =
-  `acllog-max-len active-expire-effort client-query-buffer-limit hash-max-listpack-entries
+  `acllog-max-len active-expire-effort busy-reply-threshold client-query-buffer-limit hash-max-listpack-entries
   hash-max-listpack-value latency-monitor-threshold lfu-decay-time lfu-log-factor log-retention-bytes
   maxmemory-policy maxmemory-samples module-reply-dialect notify-keyspace-events proto-max-bulk-len
   set-max-intset-entries slowlog-log-slower-than slowlog-max-len tcp-keepalive timeout tracking-table-max-keys
   zset-max-listpack-entries zset-max-listpack-value`.split(/\s+/);
 
 /** The settings that the member applies with their Redis defaults. */
-const FIXED =
-  `busy-reply-threshold hll-sparse-max-bytes latency-tracking latency-tracking-info-percentiles
+const FIXED = `hll-sparse-max-bytes latency-tracking latency-tracking-info-percentiles
   list-compress-depth list-max-listpack-size replica-read-only set-max-listpack-entries set-max-listpack-value
   stream-node-max-bytes stream-node-max-entries`.split(/\s+/);
 
@@ -55,7 +54,7 @@ export function effectiveSettings(
   const memory = field('nodeType or spec.resources.limits.memory');
   add('maxmemory', memory);
   add('maxmemory-clients', memory, clients.limitBytes);
-  add('maxclients', IS_FIXED, clients.max);
+  add('maxclients', field('maxConnections'), clients.max);
   add('io-threads', field('nodeType or spec.resources.limits.cpu'), info.ioThreads.count + 1);
   add('port', field('port or spec.tlsEnabled'), tls ? 0 : tcpPort);
   add('tls-port', field('port or spec.tlsEnabled'), tls ? tcpPort : 0);

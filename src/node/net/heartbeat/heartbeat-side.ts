@@ -32,6 +32,13 @@ import { MAX_STALL_FACTOR, type CpuWait, StallDetector } from './stall.ts';
 
 /** Heartbeats per election timeout. Three are enough, because a dedicated thread is rarely late. */
 export const HEARTBEATS_PER_TIMEOUT = 3;
+/** The same rate for the default lease. A shorter lease needs more heartbeats per election timeout. */
+const HEARTBEATS_PER_LEASE = 2.4;
+
+export function heartbeatIntervalMs(electionTimeoutMs: number, leasePercent: number): number {
+  const leaseMs = (electionTimeoutMs * leasePercent) / 100;
+  return Math.min(electionTimeoutMs / HEARTBEATS_PER_TIMEOUT, leaseMs / HEARTBEATS_PER_LEASE);
+}
 
 export interface HeartbeatTiming {
   /** The minimum election timeout, which is the duration of the promise made by an acknowledgment. */
