@@ -112,7 +112,7 @@ export function slotOfQueue(transaction: Transaction, keyspace: Keyspace): numbe
 /** Whether the command, or the transaction that EXEC would run, may need more memory. */
 export function growsMemory(entry: CommandEntry, transaction: Transaction): boolean {
   if (entry.isExec) return transaction.entries.some((queued) => queued.denyOom);
-  return entry.denyOom || (transaction.open && !entry.runsInMulti);
+  return entry.denyOom;
 }
 
 /** True for a blocking write, unless it is XREADGROUP without BLOCK. */

@@ -76,7 +76,8 @@ test('when out of memory, only commands that need memory are refused', () => {
   expect(client.send('get', 'k')).toBe('$1\r\nv\r\n');
   expect(client.send('del', 'k')).toBe(':1\r\n');
   client.send('multi');
-  expect(client.send('get', 'k')).toMatch(/^-OOM /);
+  expect(client.send('del', 'k')).toBe('+QUEUED\r\n');
+  expect(client.send('set', 'k', 'w')).toMatch(/^-OOM /);
   expect(client.send('exec')).toMatch(/^-EXECABORT/);
 });
 
