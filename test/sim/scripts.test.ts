@@ -26,6 +26,11 @@ function pausedShard() {
   const scripts = slowScriptsOf(primary);
   const [client, other, writer] = [1, 2, 3].map(() => shard.connect(primary));
   ask(shard, client, 'HSET', 'h', 'f', LONG_VALUE);
+  if (primary.member === null) throw new Error('the primary is not running');
+  const { keyspace } = primary.member;
+  keyspace.maxUndoBytes = LONG_VALUE.length / 4;
+  // Each tick would restore the member's own limit.
+  Object.defineProperty(keyspace, 'maxUndoBytes', { set: () => {} });
   writer.command('SET', 'k', 'kept');
   client.command('EVAL', NOT_UNDOABLE, '1', 'h');
   expect(shard.world.runUntilDone(() => scripts.paused, 100)).toBe(true);

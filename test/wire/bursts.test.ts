@@ -54,7 +54,7 @@ describe.each(ROLES)('at the %s', { timeout: 120_000 }, (role) => {
     expect(bytes).toBeGreaterThan(55_000_000);
   });
 
-  test('a transaction whose reply is too large is rolled back, even without undo data', async () => {
+  test('a transaction whose reply is too large is rolled back, with the long field that it removed', async () => {
     const open = await connectorTo(role);
     const client = await open();
     await client.call('HSET', 'hash', 'field', 'v'.repeat(5000));

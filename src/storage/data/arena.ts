@@ -212,6 +212,14 @@ export class Arena {
     }
   }
 
+  /** Returns the largest block size up to `maxBytes` for which a slab has a free block; 0 if there is none. */
+  largestFreeBytes(maxBytes: number): number {
+    let sizeClass = classOf(Math.min(maxBytes, LARGEST_ORDINARY_BYTES));
+    while (sizeClass > 0 && (this.#open[sizeClass] === 0 || CLASS_BYTES[sizeClass] > maxBytes))
+      sizeClass--;
+    return CLASS_BYTES[sizeClass];
+  }
+
   /** Frees a block. */
   free(address: number): void {
     const { slabs } = this.#chunks;

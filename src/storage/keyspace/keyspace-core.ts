@@ -443,7 +443,7 @@ export class KeyspaceCore {
 
   /** Memory that the open batch uses outside the arena, for its effects and undo rows. */
   get openBatchBytes(): number {
-    return this.store.effects.length + this.store.undo.openRowBytes;
+    return this.store.effects.length + this.store.undo.chargedBytes;
   }
 
   readonly #undoRow = (bytes: Uint8Array, start: number, end: number): void => {

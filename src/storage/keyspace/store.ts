@@ -157,7 +157,7 @@ export class Store implements TypeStore {
     this.index = new SlotIndex(arena, this.table);
     this.memory = new MemoryUse(this);
     this.lazyFree = new LazyFree(this);
-    this.undo = new UndoLog(this.lazyFree);
+    this.undo = new UndoLog(this.lazyFree, arena);
     this.prefetcher = new Prefetcher(arena, this.table);
     this.digest = new Digest(this);
     this.snapshotScan = new SnapshotScan(this);

@@ -126,6 +126,7 @@ test.each([
 test('a script that cannot be undone logs nothing of its unit, and the keyspace is reloaded', () => {
   const { host, client } = start();
   client.send('HSET', 'h', 'f', 'x'.repeat(5000));
+  host.keyspace.maxUndoBytes = 2000;
   host.durable = true;
   client.send('MULTI');
   client.send('SET', 'before', 1);

@@ -26,6 +26,9 @@ export class Savepoint {
   readonly #onRewound: () => void;
   readonly #undoMark: UndoMark = { rows: 0, kept: 0, losses: 0 };
   readonly #watchMark: WatchMark = new Map();
+  #isSet = false;
+  #scans = 0;
+  #drops = 0;
   #effectBytes = 0;
   #libraries = NO_LIBRARIES;
   #scripts = NO_LIBRARIES;
@@ -45,7 +48,11 @@ export class Savepoint {
   /** Sets the savepoint at the current state. Call {@link forget} when it is no longer needed. */
   set(): void {
     const { undo, watches, effects } = this.#store;
+    if (this.#isSet) undo.releaseMark();
+    this.#isSet = true;
     undo.mark(this.#undoMark);
+    this.#scans = this.#store.snapshotScan.begun;
+    this.#drops = undo.drops;
     watches.mark(this.#watchMark);
     this.#effectBytes = effects.length;
     this.#libraries = this.#store.libraries.all;
@@ -54,10 +61,12 @@ export class Savepoint {
   }
 
   forget(): void {
+    if (this.#isSet) this.#store.undo.releaseMark();
+    this.#isSet = false;
     this.#store.watches.forgetMark(this.#watchMark);
   }
 
-  /** False if the changes since the savepoint were too large to record for undo. */
+  /** False if the changes since the savepoint needed too much memory for their undo data. */
   get canRollBack(): boolean {
     return this.#store.undo.reaches(this.#undoMark);
   }
@@ -69,9 +78,11 @@ export class Savepoint {
   rollBack(): void {
     const store = this.#store;
     if (store.effects.length === this.#effectBytes) return;
-    store.snapshotScan.abandon();
+    // A scan has already emitted the old state of all changes since its start, but it cannot follow restored tables.
+    const { snapshotScan, undo } = store;
+    if (snapshotScan.begun !== this.#scans || undo.drops !== this.#drops) snapshotScan.abandon();
     store.recording = false;
-    store.undo.takeMarked(this.#undoMark, this.#undoRow);
+    undo.takeMarked(this.#undoMark, this.#undoRow);
     store.recording = true;
     store.effects.length = this.#effectBytes;
     store.forget();

@@ -12,21 +12,32 @@
  * unit can be rolled back. If the batch is already not undoable at that time, the changes after the savepoint form a
  * separate section with the same batch number, which can still be undone.
  *
+ * While a savepoint is set, expensive changes are recorded too, and older rows move into the memory that removed
+ * elements have freed (row-stash.ts). The batch then becomes not undoable only when its last savepoint is released, or
+ * if the rows need too much new memory or time.
+ *
  * Invariants: batch numbers never decrease and the last batch is the open one; a kept record is in no key index.
  */
 import type { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
+import type { Arena } from '#storage/data/arena.ts';
 import type { ExpiryHeap } from '#storage/keyspace/memory/expiry-heap.ts';
 import type { SlotIndex } from '#storage/keyspace/slot-index.ts';
 import { EffectWriter, UNDO } from './effects.ts';
+import { RowStash } from './row-stash.ts';
 
-/** A value longer than this is not copied into a row. */
+/** A value longer than this is copied into a row only for a savepoint. */
 export const MAX_COPIED_BYTES = 4096;
 /** Limit on the rows of all uncommitted batches together. */
 const MAX_ROW_BYTES = 64 * 1024 * 1024;
+/** Writing or applying more rows for a savepoint would hold the thread long enough to cause an election. */
+const MAX_EXPENSIVE_ROWS = 1 << 20;
+const MAX_STASHED_BYTES = 512 * 1024 * 1024;
 const LENGTH_BYTES = 4;
 /** Committed rows are removed from the buffer once they take at least this many bytes. */
 const COMPACTED_BYTES = 64 * 1024;
+/** A buffer of this size is replaced when most of it becomes unused. */
+const SHRUNK_BYTES = 16 * 1024 * 1024;
 
 /** A larger array of kept records is released when it becomes empty. */
 const MAX_IDLE_RECORDS = 1 << 20;
@@ -84,6 +95,8 @@ export class UndoLog {
   maxOpenBytes = MAX_ROW_BYTES;
   /** The key's encoding before the change that is recorded next. */
   encoding = 0;
+  /** Counts the calls of {@link keepPart}. */
+  drops = 0;
   readonly #writer = new ByteWriter(4096);
   readonly #encoder = new EffectWriter(this.#writer);
   readonly #receiver: KeptReceiver;
@@ -99,14 +112,23 @@ export class UndoLog {
   #batches: Batch[] = [{ number: 1, rowStart: 0, keptStart: 0, undoable: true }];
   /** Counts the times that the open batch became not undoable. */
   #losses = 0;
+  /** The oldest rows of the open batch. Empty unless `#isExpensive`. */
+  readonly #stash: RowStash;
+  #savepoints = 0;
+  /** The open batch has rows that are kept only for its savepoints. */
+  #isExpensive = false;
+  #expensiveRows = 0;
 
-  constructor(receiver: KeptReceiver) {
+  constructor(receiver: KeptReceiver, arena: Arena) {
+    this.#stash = new RowStash(arena);
     this.#receiver = receiver;
   }
 
   /** True if nothing is kept, so the undo log holds no arena memory. */
   get empty(): boolean {
-    return this.#keptStart === this.#keptEnd && this.#parts.length === 0;
+    return (
+      this.#keptStart === this.#keptEnd && this.#parts.length === 0 && this.#stash.length === 0
+    );
   }
 
   /** Bytes in the arena that belong to kept records and flushed indexes. */
@@ -116,13 +138,33 @@ export class UndoLog {
     return bytes;
   }
 
-  /** Bytes of the rows of the open batch. */
-  get openRowBytes(): number {
+  /** Bytes in the arena that hold rows. */
+  get stashedBytes(): number {
+    return this.#stash.arenaBytes;
+  }
+
+  get hasSavepoint(): boolean {
+    return this.#savepoints > 0;
+  }
+
+  /** The part of the open batch's rows that counts toward a script's limit. The undo log limits the rest itself. */
+  get chargedBytes(): number {
+    return Math.min(this.#openRowBytes, this.#segmentBytes);
+  }
+
+  /** With a savepoint, the rows of the open batch move to the stash when they exceed this. */
+  get #segmentBytes(): number {
+    return Math.min(this.maxOpenBytes, MAX_ROW_BYTES) >> 2;
+  }
+
+  /** Bytes of the rows of the open batch that are not in the stash. */
+  get #openRowBytes(): number {
     return this.#writer.length - this.#batches[this.#batches.length - 1].rowStart;
   }
 
   /** Sets the batch number for subsequent changes. */
   openBatch(number: number): void {
+    if (this.#isExpensive) this.markNotUndoable();
     const open = this.#batches[this.#batches.length - 1];
     const isUnused = open.rowStart === this.#writer.length && open.keptStart === this.#keptEnd;
     if (isUnused && open.undoable) {
@@ -141,19 +183,18 @@ export class UndoLog {
   // To write a row, call begin(), write the operands, and call end().
 
   begin(op: number, key: Uint8Array, start: number, end: number): void {
-    this.#rowStart = this.#writer.length;
-    this.#tooLong = false;
+    this.#beginRow();
     this.#writer.uint8(this.encoding);
     this.#encoder.begin(op, key, start, end);
   }
 
   bytes(source: Uint8Array, start: number, end: number): void {
-    if (end - start > MAX_COPIED_BYTES) this.#tooLong = true;
+    if (end - start > MAX_COPIED_BYTES && !this.#admitsLong(end - start)) this.#tooLong = true;
     else this.#encoder.bytes(source, start, end);
   }
 
   view(source: DataView, start: number, end: number): void {
-    if (end - start > MAX_COPIED_BYTES) this.#tooLong = true;
+    if (end - start > MAX_COPIED_BYTES && !this.#admitsLong(end - start)) this.#tooLong = true;
     else this.#encoder.view(source, start, end);
   }
 
@@ -175,17 +216,59 @@ export class UndoLog {
 
   end(): void {
     const writer = this.#writer;
-    if (this.#tooLong || writer.length > MAX_ROW_BYTES || this.openRowBytes > this.maxOpenBytes) {
+    const isOver = writer.length > MAX_ROW_BYTES || this.#openRowBytes > this.maxOpenBytes;
+    if (
+      this.#tooLong ||
+      !this.possible ||
+      ((isOver || this.#isExpensive) && !this.#admitsLong(0))
+    ) {
       this.markNotUndoable();
       return;
     }
     writer.uint32(writer.length - this.#rowStart);
   }
 
-  /** Keeps the unlinked record of a deleted or replaced value, with its expiry. `bytes` is its memory size. */
-  keepRecord(record: number, expiresAtMs: number, bytes: number): void {
+  #beginRow(): void {
+    // By now, the change of the previous row has freed its memory.
+    if (this.#savepoints > 0 && this.#openRowBytes > this.#segmentBytes) this.#stashRows();
     this.#rowStart = this.#writer.length;
     this.#tooLong = false;
+  }
+
+  #stashRows(): void {
+    const { bytes, length } = this.#writer;
+    this.#isExpensive = true;
+    if (this.#stash.push(bytes, length - this.#openRowBytes, length)) this.#cutOpenRows();
+    else this.markNotUndoable();
+  }
+
+  #cutOpenRows(): void {
+    const writer = this.#writer;
+    writer.length -= this.#openRowBytes;
+    if (writer.bytes.length < SHRUNK_BYTES + 4 * writer.length) return;
+    const earlier = writer.bytes.slice(0, writer.length);
+    writer.clear();
+    writer.raw(earlier);
+  }
+
+  /** A buffer of `maxOpenBytes` can take twice as much while it grows, so a savepoint may use that amount. */
+  #admitsLong(moreBytes: number): boolean {
+    const bytes = this.#stash.addedBytes + this.#openRowBytes + moreBytes;
+    this.#isExpensive = true;
+    if (++this.#expensiveRows > MAX_EXPENSIVE_ROWS || this.#stash.length > MAX_STASHED_BYTES)
+      return false;
+    return this.hasSavepoint && bytes <= 2 * this.maxOpenBytes;
+  }
+
+  /** Announces a change that is recorded only for a savepoint. Check {@link possible} afterward. */
+  noteExpensive(): void {
+    if (this.hasSavepoint) this.#isExpensive = true;
+    else this.markNotUndoable();
+  }
+
+  /** Keeps the unlinked record of a deleted or replaced value, with its expiry. `bytes` is its memory size. */
+  keepRecord(record: number, expiresAtMs: number, bytes: number): void {
+    this.#beginRow();
     this.#writer.uint8(0);
     this.#writer.uint8(UNDO.restore);
     this.#writer.uint32(record >>> 0);
@@ -198,9 +281,9 @@ export class UndoLog {
 
   /** Keeps dropped tables until their batch is committed. */
   keepPart(part: DroppedPart): void {
+    this.drops = (this.drops + 1) | 0;
     this.#parts.push(part);
-    this.#rowStart = this.#writer.length;
-    this.#tooLong = false;
+    this.#beginRow();
     this.#writer.uint8(0);
     this.#writer.uint8(part.index === null ? UNDO.drop : UNDO.flushAll);
     this.end();
@@ -212,7 +295,10 @@ export class UndoLog {
     open.undoable = false;
     this.#losses = (this.#losses + 1) | 0;
     this.possible = false;
-    this.#writer.length = open.rowStart;
+    this.#isExpensive = false;
+    this.#expensiveRows = 0;
+    this.#stash.clear();
+    this.#cutOpenRows();
   }
 
   /** Releases everything that was kept for the batches up to and including `number`. */
@@ -232,7 +318,7 @@ export class UndoLog {
     this.#dropRows(batches[0].rowStart);
   }
 
-  /** Resets the log without freeing anything, after the whole keyspace was cleared. */
+  /** Resets the log without freeing the kept data, before the whole arena is cleared. */
   forget(): void {
     this.#parts = [];
     this.#reset(this.#batches[this.#batches.length - 1].number);
@@ -240,6 +326,7 @@ export class UndoLog {
 
   /** True if all batches after `afterNumber` can be undone. */
   canUndo(afterNumber: number): boolean {
+    if (this.#stash.length > 0) return false;
     return this.#batches.every((batch) => batch.number <= afterNumber || batch.undoable);
   }
 
@@ -262,9 +349,15 @@ export class UndoLog {
   mark(into: UndoMark): void {
     if (!this.possible) this.#pushOpen(this.#batches[this.#batches.length - 1].number);
     const { rowStart, keptStart } = this.#batches[this.#batches.length - 1];
-    into.rows = this.#writer.length - rowStart;
+    this.#savepoints++;
+    into.rows = this.#stash.length + this.#writer.length - rowStart;
     into.kept = this.#keptEnd - keptStart;
     into.losses = this.#losses;
+  }
+
+  /** Call it once for each {@link mark}. */
+  releaseMark(): void {
+    if (--this.#savepoints === 0 && this.#isExpensive) this.markNotUndoable();
   }
 
   reaches({ losses }: UndoMark): boolean {
@@ -274,7 +367,11 @@ export class UndoLog {
   /** Like {@link takeRows}, for the rows after the mark. */
   takeMarked({ rows, kept }: UndoMark, apply: RowVisitor): void {
     const { rowStart, keptStart } = this.#batches[this.#batches.length - 1];
-    this.#takeFrom(rowStart + rows, keptStart + kept, apply);
+    while (this.#stash.length > rows) {
+      this.#takeFrom(rowStart, this.#keptEnd, apply);
+      this.#stash.pop(this.#writer);
+    }
+    this.#takeFrom(rowStart + rows - this.#stash.length, keptStart + kept, apply);
   }
 
   #takeFrom(rowStart: number, keptStart: number, apply: RowVisitor): void {
@@ -309,6 +406,9 @@ export class UndoLog {
   #reset(number: number): void {
     this.#batches = [{ number, rowStart: 0, keptStart: 0, undoable: true }];
     this.#writer.clear();
+    this.#stash.clear();
+    this.#isExpensive = false;
+    this.#expensiveRows = 0;
     this.#keptStart = 0;
     this.#keptEnd = 0;
     this.#keptBytes[0] = 0;

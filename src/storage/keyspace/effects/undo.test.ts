@@ -121,7 +121,7 @@ for (const [seed, keys, elements] of [
   });
 }
 
-test('a savepoint works if it is set after a change that cannot be undone, but not before one', () => {
+test('a savepoint works after a change that cannot be undone, and restores long elements within its budget', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;
   driver.hashSet('h', 'f', 'x'.repeat(5000));
@@ -133,6 +133,10 @@ test('a savepoint works if it is set after a change that cannot be undone, but n
   expect(savepoint.canRollBack).toBe(true);
   savepoint.rollBack();
   expect(state(driver)).toEqual(before);
+  driver.hashSet('h', 'f', '1');
+  savepoint.rollBack();
+  expect(state(driver)).toEqual(before);
+  keyspace.maxUndoBytes = 2000;
   driver.hashSet('h', 'f', '1');
   expect(savepoint.canRollBack).toBe(false);
 });

@@ -64,7 +64,7 @@ interface MemoryStore {
   readonly stagedIndex: SlotIndex | null;
   readonly libraries: { readonly bytes: number };
   readonly lazyFree: Pick<LazyFree, 'deadBytes' | 'freeSlice' | 'hasEstimate' | 'hasParts'>;
-  readonly undo: Pick<UndoLog, 'deadBytes' | 'parts'>;
+  readonly undo: Pick<UndoLog, 'deadBytes' | 'parts' | 'stashedBytes'>;
   readonly large: { readonly deadBytes: number };
 }
 
@@ -95,7 +95,10 @@ export class MemoryUse {
 
   /** Estimates the memory of `count` live keys. */
   ofKeys(count: number): number {
-    return Math.floor((this.#store.arena.usedBytes - this.deadBytes) * (count / this.#keyCount));
+    const { arena, undo } = this.#store;
+    return Math.floor(
+      (arena.usedBytes - undo.stashedBytes - this.deadBytes) * (count / this.#keyCount),
+    );
   }
 
   /** True if the arena is about to run out of addresses. */
@@ -126,11 +129,11 @@ export class MemoryUse {
     return index.size + (stagedIndex === null ? 0 : stagedIndex.size);
   }
 
-  /** All allocated bytes, including deleted data that is not freed yet. */
+  /** All allocated bytes except undo rows, including deleted data that is not freed yet. */
   get heldBytes(): number {
-    const { arena, index, libraries } = this.#store;
+    const { arena, index, libraries, undo } = this.#store;
     const outsideArena = index.heap.memoryBytes + libraries.bytes + this.searchIndexBytes;
-    return arena.usedBytes + outsideArena - this.#baseBytes;
+    return arena.usedBytes - undo.stashedBytes + outsideArena - this.#baseBytes;
   }
 
   /** Bytes of deleted data that is not freed yet. */

@@ -15,8 +15,8 @@ import { TYPE_JSON } from '#storage/keyspace/record.ts';
 import type { TypeStore } from '#storage/keyspace/types/type-store.ts';
 import type { Values } from '#storage/keyspace/values.ts';
 
-/** Removed bytes are restored in several rows, each of which copies the page. A larger removal cannot be undone. */
-const MAX_UNDONE_BYTES = 64 * MAX_COPIED_BYTES;
+/** Removed bytes are restored in several rows, each of which copies the page. A larger removal takes one long row. */
+const MAX_SPLIT_BYTES = 64 * MAX_COPIED_BYTES;
 
 type PatchWriter = Pick<EffectWriter, 'begin' | 'bytes' | 'integer'>;
 
@@ -94,9 +94,9 @@ export class JsonDocuments {
   #keep(key: Uint8Array, keyStart: number, keyEnd: number, patch: Patch, old: Uint8Array): void {
     const { undo } = this.#store;
     const { page, start } = patch;
-    if (patch.end - start > MAX_UNDONE_BYTES) undo.markNotUndoable();
-    for (let from = start, isLast = false; !isLast && undo.possible; from += MAX_COPIED_BYTES) {
-      const to = Math.min(from + MAX_COPIED_BYTES, patch.end);
+    const rowBytes = patch.end - start > MAX_SPLIT_BYTES ? patch.end - start : MAX_COPIED_BYTES;
+    for (let from = start, isLast = false; !isLast && undo.possible; from += rowBytes) {
+      const to = Math.min(from + rowBytes, patch.end);
       isLast = to === patch.end;
       const end = isLast ? start + patch.bytes.length : start;
       writePatch(undo, key, keyStart, keyEnd, { page, start, end, bytes: old.subarray(from, to) });

@@ -17,8 +17,11 @@ import { TYPE_LIST } from '#storage/keyspace/record.ts';
 import type { TypeStore } from '#storage/keyspace/types/type-store.ts';
 import { beforeChange, beforeInsert, beforeRemove } from './scan.ts';
 
-/** A change that removes more elements than this makes its batch not undoable. */
+/** A change that removes more elements than this is recorded for undo only if a savepoint is set. */
 const MAX_KEPT_ELEMENTS = 256;
+const MAX_FOUND = 2 ** 15;
+/** Undoing LREM seeks once for each removed element. This limits their number multiplied by the size of the list. */
+const MAX_SEEK_COST = MAX_FOUND ** 2;
 const NOTHING_WANTED = -(2 ** 30);
 
 export class Lists {
@@ -27,7 +30,7 @@ export class Lists {
   readonly #store: TypeStore;
   readonly #list: List;
   /** Indexes of the matching elements, in the order in which they were found. */
-  readonly #found = new Int32Array(MAX_KEPT_ELEMENTS);
+  readonly #found = new Int32Array(MAX_FOUND);
 
   constructor(store: TypeStore) {
     this.#store = store;
@@ -211,10 +214,10 @@ export class Lists {
     if (removed === list.size) {
       if (!store.removeLocated()) return;
     } else {
-      if (store.keeping) this.#keepRange(key, keyStart, keyEnd, from, removed);
       const bytes = this.#bytesOutside(from, removed) - this.#listpackBytes;
       if (store.large.any) beforeRemove(store.large, root, from, removed);
-      list.removeRange(root, from, removed);
+      if (store.keeping) this.#removeKeeping(key, keyStart, keyEnd, from, removed);
+      else list.removeRange(root, from, removed);
       if (!this.#changed(bytes, NOTHING_WANTED)) return;
     }
     store.recorder.begin(EFFECT.listRemoveRange, key, keyStart, keyEnd);
@@ -318,7 +321,7 @@ export class Lists {
   }
 
   /**
-   * Counts the matching elements, up to `maxCount`, and stores the indexes of the first `MAX_KEPT_ELEMENTS` matches.
+   * Counts the matching elements, up to `maxCount`, and stores the indexes of the first `MAX_FOUND` matches.
    */
   #findEqual(
     bytes: Uint8Array,
@@ -335,7 +338,7 @@ export class Lists {
     let more = list.seek(index);
     while (more && count < maxCount) {
       if (equalBytes(element.bytes, element.start, element.end, bytes, start, end)) {
-        if (count < MAX_KEPT_ELEMENTS) found[count] = index;
+        if (count < MAX_FOUND) found[count] = index;
         count++;
       }
       more = fromTail ? list.previous() : list.next();
@@ -357,28 +360,35 @@ export class Lists {
     }
   }
 
-  /**
-   * Writes the undo rows for a range, last element first. Undo runs in reverse, so it reinserts them from first to
-   * last.
-   */
-  #keepRange(key: Uint8Array, keyStart: number, keyEnd: number, from: number, count: number): void {
-    const { undo } = this.#store;
+  /** Removes a range one element at a time, so that the undo rows can reuse the memory of the elements. */
+  #removeKeeping(
+    key: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    from: number,
+    count: number,
+  ): void {
+    const { undo, records, record } = this.#store;
     const list = this.#list;
-    if (count > MAX_KEPT_ELEMENTS) {
-      undo.markNotUndoable();
-      return;
-    }
-    let more = list.seek(from + count - 1);
-    for (let index = from + count - 1; more && index >= from; index--) {
+    if (count > MAX_KEPT_ELEMENTS) undo.noteExpensive();
+    let root = records.rootOf(record);
+    let left = count;
+    for (; left > 0 && undo.possible; left--) {
+      const index = from === 0 ? 0 : from + left - 1;
+      list.open(root);
+      list.seek(index);
       undo.begin(EFFECT.listInsert, key, keyStart, keyEnd);
       undo.integer(index);
       undo.range(list.element);
       undo.end();
-      more = list.previous();
+      if (index === 0 || index === list.size - 1) list.pop(root, index === 0);
+      else list.removeRange(root, index, 1);
+      root = list.root;
     }
+    list.removeRange(root, from, left);
   }
 
-  /** Like #keepRange, for the `count` elements that #findEqual found. */
+  /** Writes the undo rows for the `count` elements that #findEqual found, highest index first. */
   #keepEqual(
     key: Uint8Array,
     keyStart: number,
@@ -391,11 +401,11 @@ export class Lists {
   ): void {
     const { undo } = this.#store;
     if (count > MAX_KEPT_ELEMENTS) {
-      undo.markNotUndoable();
-      return;
+      if (count * this.#list.size > MAX_SEEK_COST) undo.markNotUndoable();
+      else undo.noteExpensive();
     }
     const found = this.#found;
-    for (let i = 0; i < count; i++) {
+    for (let i = 0; i < count && undo.possible; i++) {
       undo.begin(EFFECT.listInsert, key, keyStart, keyEnd);
       undo.integer(found[fromTail ? i : count - 1 - i]);
       undo.bytes(element, elementStart, elementEnd);

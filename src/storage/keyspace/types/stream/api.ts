@@ -33,8 +33,9 @@ export type TrimLimit =
 const ID_BYTES = 16;
 /** Offset of a new entry's fields in the buffer. The variable-length field count is written directly before it. */
 const CONTENT = 8;
-/** Removing more entries at once makes the batch not undoable. */
+/** A trim of more entries than this is recorded for undo only if a savepoint is set. */
 const MAX_KEPT_ENTRIES = 1000;
+const STEP_BYTES = 1024 * 1024;
 
 export class Streams {
   /** The highest ID that was ever added to the open stream, or the one that XSETID set. */
@@ -265,8 +266,8 @@ export class Streams {
     const root = store.openForChange(key, keyStart, keyEnd, TYPE_STREAM);
     stream.open(root);
     if (store.large.any) streamScanAt(store.large, root)?.beforeFirst(count);
-    if (store.keeping) this.#keepFirst(key, keyStart, keyEnd, count);
-    stream.removeFirst(count);
+    if (store.keeping) this.#removeKeeping(key, keyStart, keyEnd, count);
+    else stream.removeFirst(count);
     if (!store.changed(root)) return;
     store.recorder.begin(EFFECT.streamTrim, key, keyStart, keyEnd);
     store.recorder.integer(count);
@@ -348,15 +349,28 @@ export class Streams {
     undo.end();
   }
 
+  /** Removes the first entries in steps, so that the undo rows can reuse the memory of the entries. */
+  #removeKeeping(key: Uint8Array, keyStart: number, keyEnd: number, count: number): void {
+    const { undo, memory, record } = this.#store;
+    const stream = this.#stream;
+    if (count > MAX_KEPT_ENTRIES) undo.noteExpensive();
+    const isStepwise = count > 1 && undo.hasSavepoint;
+    const step = isStepwise
+      ? Math.ceil((STEP_BYTES * stream.length) / memory.ofRecord(record))
+      : count;
+    for (let left = count; left > 0; ) {
+      const removed = undo.possible ? Math.min(left, step) : left;
+      if (undo.possible) this.#keepFirst(key, keyStart, keyEnd, removed);
+      stream.removeFirst(removed);
+      left -= removed;
+    }
+  }
+
   /**
    * Writes the undo rows for the first `count` entries, highest ID first. Undo runs in reverse, so it restores the
    * lowest first.
    */
   #keepFirst(key: Uint8Array, keyStart: number, keyEnd: number, count: number): void {
-    if (count > MAX_KEPT_ENTRIES) {
-      this.#store.undo.markNotUndoable();
-      return;
-    }
     const entries = this.#entries;
     let more = entries.seek(LOWEST);
     for (let i = 1; i < count; i++) more = entries.next();

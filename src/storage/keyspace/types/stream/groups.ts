@@ -30,7 +30,7 @@ import { entriesReadAfter, lagOf } from './lag.ts';
 import { streamScanAt } from './scan.ts';
 
 const ID_BYTES = 16;
-/** Removing more pending entries at once makes the batch not undoable. */
+/** The removal of more pending entries than this is recorded for undo only if a savepoint is set. */
 const MAX_KEPT_PENDING = 1000;
 
 export class StreamGroups {
@@ -544,13 +544,12 @@ export class StreamGroups {
     consumer: number,
     count: number,
   ): void {
-    if (count > MAX_KEPT_PENDING) {
-      this.#store.undo.markNotUndoable();
-      return;
-    }
+    const { undo } = this.#store;
+    if (count > MAX_KEPT_PENDING) undo.noteExpensive();
     const pending = this.#pending;
     let more = count > 0 && pending.seek(LOWEST, consumer);
-    for (; more; more = pending.next(consumer)) this.#keepGiven(key, keyStart, keyEnd);
+    for (; more && undo.possible; more = pending.next(consumer))
+      this.#keepGiven(key, keyStart, keyEnd);
   }
 
   /** Writes the undo rows for a whole group, in the reverse of the order in which they are applied. */
