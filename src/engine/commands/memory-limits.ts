@@ -53,7 +53,7 @@ export function withUnusedMemory(
   return Math.min(MAX_BUFFER_BYTES, limitBytes + shareBytes);
 }
 
-type Context = Pick<CommandContext, 'keyspace' | 'node' | 'session'>;
+type Context = Pick<CommandContext, 'keyspace' | 'node' | 'reply' | 'session'>;
 
 /**
  * The error for a write that adds `growthBytes` to the keyspace and `effectBytes` to the log; null if it fits.
@@ -66,7 +66,7 @@ export function writeRefusal(
   addedBytes = 0,
 ): string | null {
   const error = sizeError(context, growthBytes, effectBytes, addedBytes);
-  if (error !== null) context.session.exceededLimits = true;
+  if (error !== null) context.reply.exceededLimit = 'budget';
   return error;
 }
 

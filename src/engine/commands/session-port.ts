@@ -19,8 +19,6 @@ export interface SessionPort {
   readonly libraryName: string;
   /** The memory that one command may use. */
   readonly limits: CommandLimits;
-  /** Set when a write is refused for exceeding {@link limits}. Its reader clears it before the command. */
-  exceededLimits: boolean;
   /** Name of the authenticated user, or '' before authentication. */
   readonly userName: string;
   /** The user whose permissions the connection has. */

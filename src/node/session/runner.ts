@@ -334,9 +334,9 @@ export class Runner implements CommandContext {
     for (let at = 0; at < entries.length; at++) {
       const errorAt = reply.length;
       this.args = transaction.argsAt(at);
-      this.forgetExceeded(reply);
+      reply.exceededLimit = null;
       this.#callQueued(session, entries[at], tier !== null && tier.blockingLoads !== loadsBefore);
-      if (!this.hasExceededBudget(reply)) continue;
+      if (!reply.exceedsBudget) continue;
       isReadOnly ??= !transaction.writes && !transaction.mayReplicate;
       if (isReadOnly) continue;
       this.#abortTransaction(from, errorAt);
@@ -345,16 +345,6 @@ export class Runner implements CommandContext {
     }
     this.args = args;
     transaction.close();
-  }
-
-  forgetExceeded(reply: ReplyWriter): void {
-    this.session.exceededLimits = false;
-    reply.exceededLimit = null;
-  }
-
-  /** True if the command since {@link forgetExceeded} has failed on a limit that Redis does not have. */
-  hasExceededBudget(reply: ReplyWriter): boolean {
-    return reply.overflowed || reply.exceededLimit === 'budget' || this.session.exceededLimits;
   }
 
   /** Replaces the reply at `from` with the error at `errorAt`. Applications do not expect EXEC to run in part. */
@@ -399,8 +389,7 @@ export class Runner implements CommandContext {
   #mayLoad(session: Session, entry: CommandEntry): boolean {
     const refusal = this.coldKeys?.refusalOf(session, entry, this.args) ?? null;
     if (refusal === null) return true;
-    session.exceededLimits = true;
-    this.reply.error(refusal);
+    this.reply.limitError(refusal);
     this.#host.statistics.rejected[entry.id]++;
     return false;
   }

@@ -57,7 +57,7 @@ export class ReplyWriter {
    * must discard that reply.
    */
   overflowed = false;
-  /** The limit of the last {@link limitError} since the buffer was cleared. */
+  /** The limit that refused a command. Its reader resets it, or clears the buffer, before the command. */
   exceededLimit: Limit | null = null;
   /** The connection's protocol; HELLO changes it. */
   protocol: 2 | 3 = 2;
@@ -157,6 +157,11 @@ export class ReplyWriter {
       ? text.replace(/[\r\n]+$/, '').replaceAll(/[\r\n]/g, ' ')
       : text;
     this.raw(utf8(`-${clean}\r\n`));
+  }
+
+  /** The command has failed on a limit that Redis does not have, so its script or transaction must be rolled back. */
+  get exceedsBudget(): boolean {
+    return this.overflowed || this.exceededLimit === 'budget';
   }
 
   /** An error that a member with higher limits would not return. A following shard retries such a command. */

@@ -36,7 +36,6 @@ export class PolicyTrim {
   check(context: CommandContext, added: number): boolean {
     this.#pass(context, added, false);
     if (this.#lookups <= MAX_LOOKUPS) return mayWrite(context, 0, this.#effectBytes);
-    context.session.exceededLimits = true;
     context.reply.limitError(ERRORS.tooManyTrimLookups(MAX_LOOKUPS));
     return false;
   }

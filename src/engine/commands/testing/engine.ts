@@ -139,7 +139,6 @@ export class Engine {
       physicalDb: 0,
       session: strictStub(`${spec.name}: session`, {
         database: 0,
-        exceededLimits: false,
         inTransaction: false,
         libraryName: '',
         limits: this.limits,

@@ -73,7 +73,6 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   libraryVersion = '';
   database = 0;
   readOnly = false;
-  exceededLimits = false;
   noEvict = false;
   noTouch = false;
   /** Full name of the last command that was looked up. */

@@ -46,8 +46,6 @@ interface CommandRunner {
   readonly reply: ReplyWriter;
   readonly seenBatch: number;
   callWithin(entry: CommandEntry, args: Arguments, reply: ReplyWriter): void;
-  forgetExceeded(reply: ReplyWriter): void;
-  hasExceededBudget(reply: ReplyWriter): boolean;
 }
 
 /** An interpreter may use one eighth of `maxmemory`, clamped to these bounds. It does not count toward `maxmemory`. */
@@ -359,7 +357,7 @@ export class ScriptRunner implements LuaHost {
     this.paused = false;
     this.#session?.select(this.#database);
     // An enclosing transaction reads this.
-    if (this.#session !== null) this.#session.exceededLimits = this.#hasExceeded;
+    if (this.#hasExceeded) this.#runner.reply.exceededLimit = 'budget';
     this.#call = null;
     this.#session = null;
     this.#lastError = NO_ERROR;
@@ -390,7 +388,6 @@ export class ScriptRunner implements LuaHost {
     const { tier } = this.#host.keyspace;
     const loadsBefore = tier === null ? 0 : tier.blockingLoads;
     const { session } = this.#runner;
-    this.#runner.forgetExceeded(reply);
     const refusal =
       this.#session === null
         ? ERRORS.notFromScript
@@ -416,7 +413,7 @@ export class ScriptRunner implements LuaHost {
       if (this.#budget.hasWritten) this.end(ERRORS.replyTooLargeForScript);
     }
     // Earlier writes are rolled back as if the script itself had exceeded the limits.
-    this.#hasExceeded = this.#runner.hasExceededBudget(reply);
+    this.#hasExceeded = reply.exceedsBudget;
     if (this.#hasExceeded && this.#budget.hasWritten) this.#endAsTooLarge();
     const pushedBytes = pushes.madeBytes - pushedBefore;
     if ((entry.isWrite || pushedBytes > 0) && !this.#budget.checkMemory(entry, pushedBytes)) {

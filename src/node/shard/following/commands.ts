@@ -67,7 +67,6 @@ export class ReplicatedCommands {
     const reply = this.#reply;
     const entry = this.#admit(args);
     reply.clear();
-    this.#session.exceededLimits = false;
     host.runner.runReplicated(this.#session, entry, withOptionsFirst(entry, args), reply);
     if (reply.length > 0 && reply.bytes[0] === MINUS) throw this.#failure(entry, args);
     checkGrowth(host);
@@ -124,7 +123,6 @@ export class ReplicatedCommands {
     const { bytes, length, exceededLimit } = this.#reply;
     const error = latin1(bytes, 1, Math.min(length - 2, MAX_ERROR_BYTES));
     if (errorCode(bytes, 0) === 'OOM') return new FollowingRefusal('OutOfMemory', error);
-    if (this.#session.exceededLimits) return writeTooLarge(this.#host);
     if (exceededLimit !== null) return new FollowingRefusal('TooLarge', error);
     // The message reaches the cluster's status, so it must not quote a value.
     return refusal(args, error.replace(/'.*/s, '…'), this.#shownKeys(entry, args));
