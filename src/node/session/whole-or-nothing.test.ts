@@ -12,6 +12,7 @@ const LIMIT_BYTES = 50_000;
 const HAS_LUA = new TestHost().serving.lua.program !== null;
 
 const DATA = [
+  'JSON.SET json $ ["LARGE"]',
   'SET string LARGE EX 100',
   'RPUSH list LARGE LARGE',
   'SADD set LARGE',
@@ -55,6 +56,8 @@ const EXCEEDING = [
   'XAUTOCLAIM stream g new 0 0',
   'SORT list ALPHA STORE other',
   'DUMP list',
+  'JSON.GET json $..*',
+  'JSON.ARRAPPEND json $ 1',
 ];
 const WRITES = [
   'INCR watched',

@@ -5,6 +5,9 @@ export class JsonError extends Error {
   readonly code = 'JSON';
 }
 
+/** The operation needs more memory or work than a command may use. */
+export class JsonBudgetError extends JsonError {}
+
 export const JSON_ERRORS = {
   text: (fault: string, at: number): string => `SYNTAXERR invalid JSON at offset ${at}: ${fault}`,
   path: (fault: string, at: number): string =>

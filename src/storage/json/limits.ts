@@ -1,5 +1,5 @@
 /** The limits that bound the time, stack and heap of one JSON operation. */
-import { JSON_ERRORS, JsonError } from './errors.ts';
+import { JSON_ERRORS, JsonBudgetError, JsonError } from './errors.ts';
 
 /** The number of arrays and objects that may be nested in each other. */
 export const MAX_DEPTH = 128;
@@ -23,16 +23,21 @@ export function checkLimit(subject: string, value: number, most: number): void {
   if (value > most) throw new JsonError(JSON_ERRORS.limit(subject, most));
 }
 
+/** Like {@link checkLimit}, for a limit on the amount of data instead of its syntax. */
+export function checkAmount(subject: string, value: number, most: number): void {
+  if (value > most) throw new JsonBudgetError(JSON_ERRORS.limit(subject, most));
+}
+
 export function checkDepth(depth: number): void {
   checkLimit('the nesting depth of the document', depth, MAX_DEPTH);
 }
 
 export function checkMembers(count: number): void {
-  checkLimit('the number of members of an object', count, MAX_MEMBERS);
+  checkAmount('the number of members of an object', count, MAX_MEMBERS);
 }
 
 export function checkSize(bytes: number, maxBytes: number): void {
-  checkLimit('the size of the document in bytes', bytes, maxBytes);
+  checkAmount('the size of the document in bytes', bytes, maxBytes);
 }
 
 /** Counts the work of one command. One unit is about the time to scan one byte. */
@@ -54,6 +59,6 @@ export class Budget {
 
   charge(units: number): void {
     this.#left -= units;
-    if (this.#left < 0) throw new JsonError(JSON_ERRORS.work);
+    if (this.#left < 0) throw new JsonBudgetError(JSON_ERRORS.work);
   }
 }

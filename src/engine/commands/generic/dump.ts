@@ -2,7 +2,7 @@
 import { ByteWriter } from '#base/bytes.ts';
 import { genericCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
-import { JsonError } from '#storage/json/errors.ts';
+import { JsonBudgetError, JsonError } from '#storage/json/errors.ts';
 import { DamagedError } from '#storage/rdb/damage.ts';
 import { ExpiringHashWriter } from '#storage/rdb/expiring-hash-writer.ts';
 import { ValueWriter } from '#storage/rdb/value-writer.ts';
@@ -37,7 +37,8 @@ function run(context: CommandContext): void {
     else if (payload.length === 0) reply.null();
     else reply.bulk(payload.bytes, 0, payload.length);
   } catch (error) {
-    if (error instanceof JsonError) reply.error(error.message);
+    if (error instanceof JsonBudgetError) reply.limitError(error.message);
+    else if (error instanceof JsonError) reply.error(error.message);
     else if (error instanceof DamagedError) reply.error(`ERR ${error.message}; delete the key`);
     else throw error;
   }

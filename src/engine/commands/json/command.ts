@@ -7,7 +7,7 @@ import type {
   CommandSpec,
   KeySpec,
 } from '#engine/commands/spec.ts';
-import { JsonError } from '#storage/json/errors.ts';
+import { JsonBudgetError, JsonError } from '#storage/json/errors.ts';
 import { JSON_LEVEL } from '#storage/keyspace/record.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { JsonCall } from './call.ts';
@@ -71,6 +71,7 @@ function runCommand({ run, maxArity = Infinity }: JsonCommand, context: CommandC
   } catch (error) {
     if (!(error instanceof JsonError)) throw error;
     reply.truncate(length);
-    reply.error(error.message);
+    if (error instanceof JsonBudgetError) reply.limitError(error.message);
+    else reply.error(error.message);
   }
 }

@@ -12,7 +12,7 @@ import { merge, withoutNullMembers } from '#storage/json/document/merge.ts';
 import { PAGE_BYTES, PageOverlay } from '#storage/json/document/pages.ts';
 import { createDocument } from '#storage/json/document/splitter.ts';
 import { JSON_ERRORS, JsonError } from '#storage/json/errors.ts';
-import { checkLimit, MAX_MATCHES } from '#storage/json/limits.ts';
+import { checkAmount, MAX_MATCHES } from '#storage/json/limits.ts';
 import {
   coveredBy,
   selectDistinct,
@@ -164,8 +164,8 @@ function setMany(call: JsonCall): void {
     changes.push(change);
     patches += change.patches.length;
     for (const patch of change.patches) bytes += patch.bytes.length;
-    checkLimit('the number of changes', patches, MAX_MATCHES);
-    checkLimit('the size of the changes in bytes', bytes, call.maxBytes);
+    checkAmount('the number of changes', patches, MAX_MATCHES);
+    checkAmount('the size of the changes in bytes', bytes, call.maxBytes);
   }
   for (const last of planned.values()) {
     checkVectors(call, last.change.keyAt, () => preview(call, last));

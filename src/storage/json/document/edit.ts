@@ -8,7 +8,7 @@ import { bytesOf, concat, NO_BYTES } from '#storage/json/buffers.ts';
 import { JSON_ERRORS, JsonError } from '#storage/json/errors.ts';
 import {
   checkDepth,
-  checkLimit,
+  checkAmount,
   checkMembers,
   checkSize,
   MAX_MATCHES,
@@ -140,7 +140,7 @@ export class Edit {
     this.document.budget.charge(CHANGE_COST);
     this.#addedBytes += added.length;
     checkSize(this.#addedBytes, this.#maxBytes);
-    checkLimit('the number of changes', ++this.#changes, MAX_MATCHES);
+    checkAmount('the number of changes', ++this.#changes, MAX_MATCHES);
   }
 
   #splice({ page, start, end }: Span, bytes: Uint8Array, isStructural: boolean): void {

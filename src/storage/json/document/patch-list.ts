@@ -1,6 +1,6 @@
 /** Collects the patches of one change to a document, allocates page numbers, and keeps the header current. */
 import { concat } from '#storage/json/buffers.ts';
-import { checkLimit, checkSize, MAX_PATCHES } from '#storage/json/limits.ts';
+import { checkAmount, checkSize, MAX_PATCHES } from '#storage/json/limits.ts';
 import {
   encodeHeader,
   type Header,
@@ -42,7 +42,7 @@ export class PatchList {
 
   add(page: number, { start, end, bytes }: Splice): void {
     this.#patches.push({ page, start, end, bytes });
-    checkLimit('the number of changes to pages', this.#patches.length, MAX_PATCHES);
+    checkAmount('the number of changes to pages', this.#patches.length, MAX_PATCHES);
     this.#growthBytes += bytes.length - (end - start);
   }
 

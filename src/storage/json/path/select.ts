@@ -7,7 +7,7 @@ import {
   nodeOfText,
   type NodeVisitor,
 } from '#storage/json/document/document.ts';
-import { checkLimit, MAX_ANCESTORS, MAX_MATCHES, VISIT_COST } from '#storage/json/limits.ts';
+import { checkAmount, MAX_ANCESTORS, MAX_MATCHES, VISIT_COST } from '#storage/json/limits.ts';
 import { unquote } from '#storage/json/text/strings.ts';
 import { matchesPattern } from './pattern.ts';
 import type { Comparison, Condition, Operand, Segment, Selector, Slice } from './syntax.ts';
@@ -41,10 +41,10 @@ export function selectAll(document: JsonDocument, segments: readonly Segment[]):
   const lineage: JsonNode[] = [];
   let retained = 0;
   everyMatch(document.root, segments, (node) => {
-    checkLimit('the number of matches', matches.push(node), MAX_MATCHES);
+    checkAmount('the number of matches', matches.push(node), MAX_MATCHES);
     for (let up = node.parent; up !== null && lineage[up.depth] !== up; up = up.parent) {
       lineage[up.depth] = up;
-      checkLimit('the number of containers around the matches', ++retained, MAX_ANCESTORS);
+      checkAmount('the number of containers around the matches', ++retained, MAX_ANCESTORS);
     }
     document.budget.charge(2 * VISIT_COST * node.depth);
     return true;

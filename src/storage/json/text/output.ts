@@ -1,6 +1,6 @@
 /** Collects JSON text up to a size limit. */
 import { allocate, NO_BYTES } from '#storage/json/buffers.ts';
-import { checkLimit, MAX_DOCUMENT_BYTES } from '#storage/json/limits.ts';
+import { checkAmount, MAX_DOCUMENT_BYTES } from '#storage/json/limits.ts';
 
 const MIN_BYTES = 128;
 /** A loop copies fewer bytes than this faster than a view does. */
@@ -38,7 +38,7 @@ export class TextOutput {
   reserve(count: number): void {
     const needed = this.#length + count;
     if (needed <= this.#bytes.length) return;
-    checkLimit('the size of the JSON text in bytes', needed, this.#maxBytes);
+    checkAmount('the size of the JSON text in bytes', needed, this.#maxBytes);
     const wanted = Math.max(needed + MIN_BYTES, 2 * this.#bytes.length);
     const grown = allocate(Math.min(wanted, this.#maxBytes));
     grown.set(this.#bytes);
