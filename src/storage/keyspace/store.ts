@@ -35,6 +35,7 @@ import {
 } from './libraries.ts';
 import { AccessTimes } from './memory/access-times.ts';
 import { removeDroppedFromHeap } from './memory/dropped-expiry.ts';
+import { moveSchedule, scheduleFields, scheduleKey, unschedule } from './memory/expiry-schedule.ts';
 import { LazyFree } from './memory/lazy-free.ts';
 import { MemoryUse } from './memory/memory-use.ts';
 import { Prefetcher } from './prefetch.ts';
@@ -44,7 +45,6 @@ import {
   ENCODING_TIMED,
   EPOCH_SHIFT,
   EXTENDED_TAG,
-  FIELD_TIME_AT,
   HEADER_BYTES,
   KEY_TIME_AT,
   PREFIX_BYTES,
@@ -392,20 +392,7 @@ export class Store implements TypeStore {
     const old = this.record;
     if (this.tier !== null) this.#countCold(old, -1);
     this.table.replace(this.index.rootOf(this.slot), this.hash, old, record);
-    const heapPosition = this.records.heapPositionOf(old);
-    if (heapPosition !== 0 && (this.records.isTimed(old) || this.records.isTimed(record))) {
-      const expiresAtMs = this.expiryOf(old);
-      this.#leaveHeap();
-      this.record = record;
-      this.setExpiry(expiresAtMs);
-      return;
-    }
-    if (heapPosition !== 0) {
-      this.records.setHeapPositionOf(old, 0);
-      this.records.setHeapPositionOf(record, heapPosition);
-      this.index.heap.moved(heapPosition - 1, record);
-    }
-    this.record = record;
+    moveSchedule(this, record);
   }
 
   /** Accounts for a record that enters (1) or leaves (-1) the table of the key located last. */
@@ -414,32 +401,9 @@ export class Store implements TypeStore {
     if (stubs.isStub(record)) this.index.addColdBytes(this.slot, sign * stubs.savedBytesOf(record));
   }
 
-  /** Removes the record located last from the expiry heap. */
-  #leaveHeap(): void {
-    this.setExpiry(0);
-    // A hash with field expiry may still be in the heap.
-    const heapPosition = this.records.heapPositionOf(this.record);
-    if (heapPosition !== 0) this.index.heap.remove(heapPosition - 1);
-  }
-
   /** Sets the expiry of the record located last, in milliseconds since the Unix epoch; 0 for never. */
   setExpiry(expiresAtMs: number): void {
-    const { index, record, slot } = this;
-    const heapPosition = this.records.heapPositionOf(record);
-    if (this.records.isTimed(record)) {
-      this.#setTimedExpiry(expiresAtMs);
-    } else if (heapPosition === 0) {
-      if (expiresAtMs === 0) return;
-      index.heap.insert(record, expiresAtMs);
-      index.expiring[slot]++;
-      index.expiringCount++;
-    } else if (expiresAtMs === 0) {
-      index.heap.remove(heapPosition - 1);
-      index.expiring[slot]--;
-      index.expiringCount--;
-    } else {
-      index.heap.change(heapPosition - 1, expiresAtMs);
-    }
+    scheduleKey(this, expiresAtMs);
   }
 
   /** Like {@link setExpiry}, with undo data and an effect. The key located last is bytes[start, end). */
@@ -454,36 +418,8 @@ export class Store implements TypeStore {
     if (this.changedKey()) this.recorder.setExpiry(bytes, start, end, expiresAtMs);
   }
 
-  /** Like {@link setExpiry}, for a hash with field expiry. */
-  #setTimedExpiry(expiresAtMs: number): void {
-    const { index, record, slot, records } = this;
-    const had = records.timeOf(record, KEY_TIME_AT) === 0 ? 0 : 1;
-    const has = expiresAtMs === 0 ? 0 : 1;
-    records.setTimeOf(record, KEY_TIME_AT, expiresAtMs);
-    index.expiring[slot] += has - had;
-    index.expiringCount += has - had;
-    this.scheduleFields(record, 0);
-  }
-
-  /**
-   * Schedules a hash with field expiry in the heap, at the earlier of the key's and the fields' time. Fields are not
-   * scheduled before `notBeforeMs`.
-   */
   scheduleFields(record: number, notBeforeMs: number): void {
-    const { records } = this;
-    const { heap } = this.index;
-    const keyTime = records.timeOf(record, KEY_TIME_AT);
-    let time = records.timeOf(record, FIELD_TIME_AT);
-    if (time !== 0 && time < notBeforeMs) time = notBeforeMs;
-    if (time === 0 || (keyTime !== 0 && keyTime < time)) time = keyTime;
-    const heapPosition = records.heapPositionOf(record);
-    if (heapPosition === 0) {
-      if (time !== 0) heap.insert(record, time);
-    } else if (time === 0) {
-      heap.remove(heapPosition - 1);
-    } else {
-      heap.change(heapPosition - 1, time);
-    }
+    scheduleFields(this, record, notBeforeMs);
   }
 
   /** Removes the existing key located last. Returns true if the caller must record the effect. */
@@ -527,7 +463,7 @@ export class Store implements TypeStore {
   /** Unlinks the record located last from the index and the heap, and returns it. */
   takeOut(): number {
     const { index, record, slot } = this;
-    this.#leaveHeap();
+    unschedule(this);
     if (this.tier !== null) this.#countCold(record, -1);
     this.table.remove(index.rootOf(slot), this.hash, record);
     index.counts[slot]--;
