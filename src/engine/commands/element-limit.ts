@@ -4,10 +4,10 @@
  * Commands that store a whole result, such as SUNIONSTORE and RESTORE, need no check. They log each element, and a log
  * record has at most 1 GiB.
  */
-import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { extractKeys, KeyPositions } from './keys.ts';
 import type { CommandSpec, KeySpec } from './spec.ts';
+import type { KeyspacePort } from './keyspace-port.ts';
 
 /** The remaining 147 million are for the command that crosses this limit. A request of 1 GiB has under 50 million. */
 export const MAX_ELEMENTS = 2_000_000_000;
@@ -34,7 +34,7 @@ export function addsElements(spec: CommandSpec): boolean {
 export function growsFullCollection(
   spec: CommandSpec,
   args: Arguments,
-  keyspace: Keyspace,
+  keyspace: KeyspacePort,
 ): boolean {
   extractKeys(spec, args, keys);
   for (let k = 0; k < keys.count; k++) {

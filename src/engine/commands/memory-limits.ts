@@ -6,10 +6,10 @@
  * create much more data than its request contains must call the checks in this file before it changes anything.
  */
 import { MAX_SERIES_COUNT } from '#storage/keyspace/effects/effects.ts';
-import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
 import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import type { CommandContext } from './spec.ts';
+import type { KeyspacePort } from './keyspace-port.ts';
 
 /** The maximum sizes, all in bytes. */
 export interface CommandLimits {
@@ -46,7 +46,7 @@ export const MAX_BUFFER_BYTES = 1 << 30;
  */
 export function withUnusedMemory(
   limitBytes: number,
-  { unusedBytes }: Pick<Keyspace, 'unusedBytes'>,
+  { unusedBytes }: Pick<KeyspacePort, 'unusedBytes'>,
   growthBytes = 0,
 ): number {
   const shareBytes = Math.floor(Math.max(0, unusedBytes - growthBytes) / COPIES);
@@ -109,7 +109,7 @@ export function unitRefusal(context: Context, takesMemory: boolean): string | nu
 }
 
 /** Deleted and replaced values count here, because they are not freed until their execution unit is committed. */
-function holdsTooMuch(keyspace: Keyspace, limitBytes: number, moreBytes: number): boolean {
+function holdsTooMuch(keyspace: KeyspacePort, limitBytes: number, moreBytes: number): boolean {
   return keyspace.heldBytes + moreBytes > maxHeldBytes(limitBytes);
 }
 

@@ -7,11 +7,11 @@
  * special cases, such as those that run immediately inside MULTI (command-index.ts). The fields and values match Redis'
  * COMMAND, COMMAND DOCS and key specifications, but the descriptive text is our own.
  */
-import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import type { NodePort } from './node-port.ts';
 import type { SessionPort } from './session-port.ts';
+import type { KeyspacePort } from './keyspace-port.ts';
 
 /** Redis' command flags, as COMMAND INFO spells them. */
 export type CommandFlag =
@@ -174,7 +174,7 @@ export interface CommandContext {
   /** The arguments as the client sent them. */
   readonly given: Arguments;
   readonly reply: ReplyWriter;
-  readonly keyspace: Keyspace;
+  readonly keyspace: KeyspacePort;
   /** The internal index of the connection's database in the keyspace (`#storage/keyspace/databases.ts`). */
   readonly physicalDb: number;
   readonly session: SessionPort;

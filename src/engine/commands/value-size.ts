@@ -1,6 +1,7 @@
 /** Estimates the memory that a copy of a value needs. */
 import type { ByteRange } from '#base/byte-range.ts';
-import type { ElementVisitor, Keyspace } from '#storage/keyspace/keyspace.ts';
+import type { ElementVisitor } from '#storage/keyspace/keyspace.ts';
+import type { KeyspacePort } from './keyspace-port.ts';
 
 class ContentSize implements ElementVisitor {
   bytes = 0;
@@ -38,7 +39,7 @@ class ContentSize implements ElementVisitor {
  * Returns the size in bytes of the most recently found value. It visits every element, because MEMORY USAGE only
  * samples a large collection and can miss a few very large elements.
  */
-export function sizeOfFound(keyspace: Keyspace): number {
+export function sizeOfFound(keyspace: KeyspacePort): number {
   const estimate = keyspace.memoryOfFound();
   const content = new ContentSize();
   keyspace.visitFound(content);

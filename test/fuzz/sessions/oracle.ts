@@ -17,7 +17,7 @@ import { CommandIndex } from '#engine/commands/command-index.ts';
 import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
 import { admittedCommands } from '#engine/commands/table.ts';
 import { clientNameStart, physicalDbOfKey, tableOf } from '#storage/keyspace/databases.ts';
-import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import type { KeyspacePort } from '#engine/commands/keyspace-port.ts';
 import { Store } from '#storage/keyspace/store.ts';
 import { Runner } from '#node/session/runner.ts';
 import type { Member } from '#node/shard/member.ts';
@@ -32,7 +32,7 @@ const OWN_FRAMING = /subscribe$|^(reply|monitor|exec|tracking|reset|hello)$/;
 
 /** The run that is being watched. */
 export interface Watcher {
-  memberOf(keyspace: Keyspace): Member;
+  memberOf(keyspace: KeyspacePort): Member;
   violation(rule: string, command: readonly string[]): void;
   /** Called after a command has run. `reply` is the start of its reply, or the whole reply for a serialized value. */
   ran(fullName: string, reply: string): void;

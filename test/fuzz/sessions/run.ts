@@ -4,7 +4,7 @@
  * primary, a replica and a replay from the log.
  */
 import { invariant } from '#base/invariant.ts';
-import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import type { KeyspacePort } from '#engine/commands/keyspace-port.ts';
 import type { Member } from '#node/shard/member.ts';
 import { ask } from '../../sim/clients/ask.ts';
 import { SimCluster } from '../../sim/parts/cluster.ts';
@@ -204,7 +204,7 @@ class Run implements Watcher {
     compare('a replay of the log');
   }
 
-  memberOf(keyspace: Keyspace): Member {
+  memberOf(keyspace: KeyspacePort): Member {
     for (const { members } of this.#cluster.shards) {
       for (const { member } of members) if (member?.keyspace === keyspace) return member;
     }

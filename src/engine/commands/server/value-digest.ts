@@ -5,8 +5,9 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import { fromLatin1 } from '#base/bytes.ts';
 import { halfSipHash } from '#storage/data/half-sip-hash.ts';
-import type { ElementVisitor, Keyspace, KeyType } from '#storage/keyspace/keyspace.ts';
+import type { ElementVisitor, KeyType } from '#storage/keyspace/keyspace.ts';
 import { formatDouble } from '#protocol/resp/number.ts';
+import type { KeyspacePort } from '#engine/commands/keyspace-port.ts';
 
 const LANES = 5;
 
@@ -19,7 +20,7 @@ const EXPIRES = 0x65787069;
 const lanes = new Int32Array(LANES);
 
 /** Returns the digest of the most recently found key's value. */
-export function valueDigest(keyspace: Keyspace, type: KeyType): string {
+export function valueDigest(keyspace: KeyspacePort, type: KeyType): string {
   if (type === 'none') return NO_DIGEST;
   lanes.fill(0);
   keyspace.visitFound(MIXER);
