@@ -10,13 +10,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
+import { freePort } from '#base/testing/free-port.ts';
 import { type Command, Connection } from '#clients/redis/connection.ts';
 import { urlEndpoint } from '#clients/redis/endpoint.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
 import { endedChildrenSeconds } from '../measure/process-cpu.ts';
-import { freePort } from '../servers/free-port.ts';
 
 const KEYS = Number(process.argv[2] ?? 1_000_000);
 const BATCH_KEYS = 1000;

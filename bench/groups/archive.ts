@@ -3,6 +3,7 @@
  * of a replay and the archiver's memory. The method is described in docs/internals/performance-method.md.
  */
 import { join } from 'node:path';
+import { until } from '#base/testing/eventually.ts';
 import type { Access } from '#protocol/backup/task.ts';
 import type { Load, LoadResult } from '#bench/load/generator.ts';
 import { runLoad } from '#bench/load/run.ts';
@@ -10,7 +11,6 @@ import { formatNumber, mebibytes, ratio, table } from '#bench/measure/markdown.t
 import { median } from '#bench/measure/median.ts';
 import { cpuNanoseconds } from '#bench/measure/process-cpu.ts';
 import { residentBytes } from '#bench/measure/process-memory.ts';
-import { until } from '#bench/measure/until.ts';
 import { runBackupJob } from '#bench/servers/backup-job.ts';
 import { holdfast, type HoldfastServer } from '#bench/servers/holdfast.ts';
 import { incompressible } from '#bench/servers/incompressible.ts';

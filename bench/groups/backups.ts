@@ -4,12 +4,13 @@
  */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { until } from '#base/testing/eventually.ts';
 import type { Access, ClusterAccess, Task } from '#protocol/backup/task.ts';
 import { fill, runLoad, startLoad } from '#bench/load/run.ts';
 import { formatNumber, mebibytes, table } from '#bench/measure/markdown.ts';
 import { median } from '#bench/measure/median.ts';
 import { cpuNanoseconds } from '#bench/measure/process-cpu.ts';
-import { until, untilQuiet } from '#bench/measure/until.ts';
+import { untilQuiet } from '#bench/measure/until.ts';
 import { runBackupJob } from '#bench/servers/backup-job.ts';
 import { benchDefinition, holdfast, type HoldfastServer } from '#bench/servers/holdfast.ts';
 import { incompressible } from '#bench/servers/incompressible.ts';

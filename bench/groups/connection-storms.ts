@@ -2,11 +2,11 @@
  * Checks that connection storms scale linearly with the number of clients. All clients connect at once, each keeps one
  * SET in flight, and all disconnect at once. Every server syncs a write before it replies.
  */
+import { until } from '#base/testing/eventually.ts';
 import { withCpu } from '#bench/load/measurement.ts';
 import { connectStorm } from '#bench/load/run.ts';
 import { formatNumber, table } from '#bench/measure/markdown.ts';
 import { median } from '#bench/measure/median.ts';
-import { until } from '#bench/measure/until.ts';
 import { holdfast } from '#bench/servers/holdfast.ts';
 import { appendAlways } from '#bench/servers/peers.ts';
 import { request } from '#bench/servers/request.ts';

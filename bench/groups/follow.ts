@@ -3,12 +3,12 @@
  * docs/internals/performance-method.md.
  */
 import { join } from 'node:path';
+import { until } from '#base/testing/eventually.ts';
 import type { Load } from '#bench/load/generator.ts';
 import { runLoad } from '#bench/load/run.ts';
 import { formatNumber, mebibytes, ratio, table } from '#bench/measure/markdown.ts';
 import { median } from '#bench/measure/median.ts';
 import { residentBytes } from '#bench/measure/process-memory.ts';
-import { until } from '#bench/measure/until.ts';
 import { holdfast, type HoldfastServer } from '#bench/servers/holdfast.ts';
 import { incompressible } from '#bench/servers/incompressible.ts';
 import { inMemory } from '#bench/servers/peers.ts';

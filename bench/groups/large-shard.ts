@@ -3,11 +3,11 @@
  * a crash. It needs 17 GiB of memory and 32 GiB of disk; `--scale` selects another size.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { until } from '#base/testing/eventually.ts';
 import { CheckedConnection, type Exchange } from '#bench/load/exchange.ts';
 import { MixedData, PART_BYTES } from '#bench/load/mixed-data.ts';
 import { formatNumber, mebibytes, table } from '#bench/measure/markdown.ts';
 import { residentBytes } from '#bench/measure/process-memory.ts';
-import { until } from '#bench/measure/until.ts';
 import { holdfast, type HoldfastServer } from '#bench/servers/holdfast.ts';
 import { adminOf, crash, takeSnapshot } from '#bench/servers/member-steps.ts';
 import { infoNumber, integer, request } from '#bench/servers/request.ts';

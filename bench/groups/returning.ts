@@ -5,10 +5,10 @@
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { until } from '#base/testing/eventually.ts';
 import { fill } from '#bench/load/run.ts';
 import { formatNumber, mebibytes, table } from '#bench/measure/markdown.ts';
 import { residentBytes } from '#bench/measure/process-memory.ts';
-import { until } from '#bench/measure/until.ts';
 import { holdfast, type HoldfastServer } from '#bench/servers/holdfast.ts';
 import { integer } from '#bench/servers/request.ts';
 import { type Group, type GroupContext, progress, scaled } from './group.ts';

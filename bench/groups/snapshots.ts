@@ -4,11 +4,12 @@
  */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { until } from '#base/testing/eventually.ts';
 import type { LoadResult } from '#bench/load/generator.ts';
 import { fill, runLoad } from '#bench/load/run.ts';
 import { formatNumber, mebibytes, table } from '#bench/measure/markdown.ts';
 import { median } from '#bench/measure/median.ts';
-import { until, untilQuiet } from '#bench/measure/until.ts';
+import { untilQuiet } from '#bench/measure/until.ts';
 import { holdfast, type HoldfastServer } from '#bench/servers/holdfast.ts';
 import { incompressible } from '#bench/servers/incompressible.ts';
 import { appendAlways, inMemory } from '#bench/servers/peers.ts';

@@ -2,9 +2,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { freePort } from '#base/testing/free-port.ts';
+import { until } from '#base/testing/eventually.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { freePort } from '#bench/servers/free-port.ts';
 import { benchDefinition } from '#bench/servers/holdfast.ts';
 import { request } from '#bench/servers/request.ts';
 import { LocalCluster } from '#local/cluster.ts';
@@ -90,12 +90,17 @@ async function steered(
     give: async (to, first, last) => {
       goal = { to: [{ shard: to, slots: [[first, last]] }] };
       await putMigrations(goal);
-      await until('slots have moved', async () => {
-        const { moves } = await cluster.statusOf(primary.name);
-        if (!moves) throw new Error(`${primary.name} is no longer the primary`);
-        if (moves.lastFailure !== null) throw new Error(moves.lastFailure.reason);
-        return moves.slotsToGo === 0;
-      });
+      await until(
+        async () => {
+          const { moves } = await cluster.statusOf(primary.name);
+          if (!moves) throw new Error(`${primary.name} is no longer the primary`);
+          if (moves.lastFailure !== null) throw new Error(moves.lastFailure.reason);
+          return moves.slotsToGo === 0;
+        },
+        'slots have moved',
+        POLL_MS,
+        TIMEOUT_MS,
+      );
       goal = { to: [] };
     },
   };
@@ -110,19 +115,27 @@ export const withValkey: WithPair = async (directory, use) => {
     await request(source, ['CLUSTER', 'ADDSLOTSRANGE', '0', `${SLOT_COUNT - 1}`]);
     await request(source, ['CLUSTER', 'MEET', '127.0.0.1', `${target.port}`, `${target.busPort}`]);
     for (const shard of [source, target]) {
-      await until('the cluster is formed', async () =>
-        (await request(shard, ['CLUSTER', 'INFO'])).includes('cluster_state:ok'),
+      await until(
+        async () => (await request(shard, ['CLUSTER', 'INFO'])).includes('cluster_state:ok'),
+        'the cluster is formed',
+        POLL_MS,
+        TIMEOUT_MS,
       );
     }
     const [, id] = (await request(target, ['CLUSTER', 'MYID'])).split('\r\n');
     const migrate = async (first: number, last: number): Promise<void> => {
       const range = ['SLOTSRANGE', `${first}`, `${last}`];
       await request(source, ['CLUSTER', 'MIGRATESLOTS', ...range, 'NODE', id]);
-      await until('slots have moved', async () => {
-        const words = (await request(source, ['CLUSTER', 'GETSLOTMIGRATIONS'])).split('\r\n');
-        if (words.includes('failed')) throw new Error(words[words.indexOf('message') + 2]);
-        return words.includes('success');
-      });
+      await until(
+        async () => {
+          const words = (await request(source, ['CLUSTER', 'GETSLOTMIGRATIONS'])).split('\r\n');
+          if (words.includes('failed')) throw new Error(words[words.indexOf('message') + 2]);
+          return words.includes('success');
+        },
+        'slots have moved',
+        POLL_MS,
+        TIMEOUT_MS,
+      );
     };
     return await use({
       title: 'Valkey',
@@ -163,25 +176,27 @@ async function startValkey(
     end();
     return ended;
   });
-  await until('valkey-server responds', async () => {
-    if (child.exitCode !== null) throw new Error(`valkey-server exited with ${child.exitCode}`);
-    return (await request({ port }, ['PING']).catch(() => '')) !== '';
-  });
+  await until(
+    async () => {
+      if (child.exitCode !== null) throw new Error(`valkey-server exited with ${child.exitCode}`);
+      return (await request({ port }, ['PING']).catch(() => '')) !== '';
+    },
+    'valkey-server responds',
+    POLL_MS,
+    TIMEOUT_MS,
+  );
   return { port, busPort, pids: [child.pid ?? 0] };
 }
 
 async function untilNoSnapshot(servers: readonly { readonly port: number }[]): Promise<void> {
   for (const server of servers) {
-    await until('no snapshot is in progress', async () => {
-      return !(await request(server, ['INFO', 'persistence'])).includes('_in_progress:1');
-    });
-  }
-}
-
-async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + TIMEOUT_MS;
-  while (!(await isSo())) {
-    if (performance.now() > deadlineMs) throw new Error(`timed out waiting until ${what}`);
-    await sleep(POLL_MS);
+    await until(
+      async () => {
+        return !(await request(server, ['INFO', 'persistence'])).includes('_in_progress:1');
+      },
+      'no snapshot is in progress',
+      POLL_MS,
+      TIMEOUT_MS,
+    );
   }
 }

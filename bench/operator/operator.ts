@@ -2,10 +2,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { freePort } from '#base/testing/free-port.ts';
+import { until } from '#base/testing/eventually.ts';
 import { cpuNanoseconds } from '#bench/measure/process-cpu.ts';
 import { parseResident } from '#bench/measure/process-memory.ts';
-import { until } from '#bench/measure/until.ts';
-import { freePort } from '#bench/servers/free-port.ts';
 import { METRIC_PREFIX } from '#operator/runtime/metrics.ts';
 import { NAMESPACE } from './fake-nodes.ts';
 

@@ -1,7 +1,8 @@
 /** Loads vectors into Holdfast and searches them through the network. CPU time covers all threads of the member. */
 import { Redis } from 'ioredis';
+import { until } from '#base/testing/eventually.ts';
 import { cpuNanoseconds } from '#bench/measure/process-cpu.ts';
-import { until, untilQuiet } from '#bench/measure/until.ts';
+import { untilQuiet } from '#bench/measure/until.ts';
 import type { Server } from '#bench/servers/server.ts';
 import type { Build, Engine, Plan } from './measurement.ts';
 import type { Dataset, Truth } from './python.ts';

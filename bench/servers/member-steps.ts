@@ -1,5 +1,5 @@
 /** Takes a snapshot of a shard's only member, and crashes it. */
-import { until } from '#bench/measure/until.ts';
+import { until } from '#base/testing/eventually.ts';
 import type { HoldfastServer } from './holdfast.ts';
 
 const POLL_MS = 100;

@@ -2,7 +2,7 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { connect } from 'node:net';
-import { freePort } from './free-port.ts';
+import { freePort } from '#base/testing/free-port.ts';
 import { request } from './request.ts';
 import type { ReplicatedServer, Server, ServerKind } from './server.ts';
 

@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster, Redis } from 'ioredis';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { type ClusterEvent, LocalCluster } from './cluster.ts';
 import { defineClusters } from './definition.ts';
 import { parseManifests } from './manifest/manifest.ts';
@@ -126,9 +127,6 @@ test(
       }
     };
     const writer = write();
-    const until = async (holds: () => Promise<boolean>): Promise<void> => {
-      while (!(await holds().catch(() => false))) await new Promise((r) => setTimeout(r, 50));
-    };
     const dataOf = (name: string): string => join(directory, 'shop', name, 'data');
     const votes = async (name: string, oldId: string): Promise<boolean> => {
       const leader = (await shop.primaryOf('0001')) ?? '';
@@ -141,7 +139,12 @@ test(
       const { memberId } = await shop.statusOf(name);
       if (down) shop.kill(name, 'SIGKILL');
       loseDisk(name);
-      await until(() => votes(name, memberId));
+      await eventually(
+        `${name} votes`,
+        120_000,
+        async () => (await votes(name, memberId)) || undefined,
+        50,
+      );
     };
     const primary = async (): Promise<string> => (await shop.primaryOf('0001')) ?? '';
     // The same replica loses its disk twice. Its second memberId is in no bootstrap record.

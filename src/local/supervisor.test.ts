@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { type ProcessEvent, type ProcessOptions, SupervisedProcess } from './supervisor.ts';
 
 let directory: string;
@@ -107,7 +108,7 @@ test('stop sends SIGTERM, then SIGKILL, and does not restart the process', async
   const deaf = `process.on('SIGTERM', () => {}); require('fs').writeFileSync(${JSON.stringify(ready)}, ''); ${STAY}`;
   const { process: member, events, until } = supervise(deaf);
   member.start();
-  await eventually(() => readFileSync(ready) !== null);
+  await eventually('the ready file', 60_000, () => readFileSync(ready), 5);
   await member.stop(50);
   const last = await until((event) => event.type === 'exited');
   expect(last).toMatchObject({ signal: 'SIGKILL', restartInMs: null });
@@ -155,7 +156,7 @@ test('a member stops when its supervisor is killed', async () => {
   const pid = Number(line);
   expect(isAlive(pid)).toBe(true);
   supervisor.kill('SIGKILL');
-  await eventually(() => !isAlive(pid));
+  await eventually('the child process', 60_000, () => !isAlive(pid) || undefined, 5);
 });
 
 test('a stuck child is killed when the supervisor exits without stopping it', async () => {
@@ -175,7 +176,7 @@ test('a stuck child is killed when the supervisor exits without stopping it', as
   });
   const [line] = (await once(createInterface({ input: supervisor.stdout }), 'line')) as [string];
   expect(Number(line)).toBeGreaterThan(0);
-  await eventually(() => !isAlive(Number(line)));
+  await eventually('the child process', 60_000, () => !isAlive(Number(line)) || undefined, 5);
 });
 
 function isAlive(pid: number): boolean {
@@ -184,17 +185,5 @@ function isAlive(pid: number): boolean {
     return true;
   } catch {
     return false;
-  }
-}
-
-/** Polls until the condition holds. The test's own timeout limits the wait. */
-async function eventually(condition: () => boolean): Promise<void> {
-  for (;;) {
-    try {
-      if (condition()) return;
-    } catch {
-      // The condition does not hold yet.
-    }
-    await new Promise((resolve) => setTimeout(resolve, 5));
   }
 }

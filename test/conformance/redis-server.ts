@@ -4,10 +4,11 @@
  */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { connect, createServer, type Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { once } from 'node:events';
+import { freePort } from '#base/testing/free-port.ts';
 import { oracleProgram, type ServerName } from './oracles.ts';
 import { ReplyParser } from './reply-parser.ts';
 
@@ -21,18 +22,6 @@ type Options = Readonly<Record<string, string | number>>;
 const START_ATTEMPTS = 5;
 /** A server, or a Sentinel, logs this once it has bound all its ports. */
 const LISTENING = /Ready to accept connections|Sentinel ID is/;
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const address = server.address();
-  server.close();
-  await once(server, 'close');
-  if (address === null || typeof address === 'string')
-    throw new Error('the probe socket has no TCP port');
-  return address.port;
-}
 
 /** Starts a server in cluster mode and waits until it serves all slots. Throws if that takes more than 30 s. */
 export async function startRedis(

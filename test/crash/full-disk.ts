@@ -5,6 +5,7 @@
 import { get, type IncomingMessage } from 'node:http';
 import { text as readText } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
+import { until } from '#base/testing/eventually.ts';
 import { Prng } from '#base/prng.ts';
 import type { LocalMember } from '#local/cluster.ts';
 import { type FaultOptions, type FaultReport } from './freeze.ts';
@@ -74,20 +75,33 @@ async function fillOnce(
     disks.get(name)?.fill(kind === 'all-soft' ? RESERVE_BYTES / 2 : 0);
   }
   const members = cluster.members().filter(({ name }) => chosen.includes(name));
-  await until(`${kind}: members report no free space`, async () =>
-    (await Promise.all(members.map(freeSpaceOf))).every((bytes) => bytes === 0),
+  await until(
+    async () => (await Promise.all(members.map(freeSpaceOf))).every((bytes) => bytes === 0),
+    `${kind}: members report no free space`,
+    20,
+    SEEN_WITHIN_MS,
   );
   if (!hasMajority) {
-    await until(`${kind}: a write is refused`, () => refusals(load) > refusedBefore);
+    await until(
+      () => refusals(load) > refusedBefore,
+      `${kind}: a write is refused`,
+      20,
+      SEEN_WITHIN_MS,
+    );
   }
   // Writes that were already in flight may still be accepted.
   await load.turn();
   const readsBefore = ledger.reads;
   const writesBefore = ledger.acknowledgedWrites;
   await delay(lastsMs);
-  await until(`${kind}: a read is answered`, () => ledger.reads > readsBefore);
+  await until(() => ledger.reads > readsBefore, `${kind}: a read is answered`, 20, SEEN_WITHIN_MS);
   if (hasMajority) {
-    await until(`${kind}: a write is accepted`, () => ledger.acknowledgedWrites > writesBefore);
+    await until(
+      () => ledger.acknowledgedWrites > writesBefore,
+      `${kind}: a write is accepted`,
+      20,
+      SEEN_WITHIN_MS,
+    );
   }
   const refused = refusals(load) - refusedBefore;
   const reads = ledger.reads - readsBefore;
@@ -98,8 +112,10 @@ async function fillOnce(
   // Wait for a write that needs space. `Load.nextWrite` would also count deletes.
   const writesThen = ledger.acknowledgedWrites;
   await until(
-    `${kind}: a write is accepted after space is freed`,
     () => ledger.acknowledgedWrites > writesThen,
+    `${kind}: a write is accepted after space is freed`,
+    20,
+    SEEN_WITHIN_MS,
   );
   const backMs = Math.round(performance.now() - freedAtMs);
   await cluster.ready();
@@ -125,13 +141,4 @@ async function freeSpaceOf({ ports }: LocalMember): Promise<number> {
     get(`http://127.0.0.1:${ports.metrics}/metrics`, { agent: false }, resolve).on('error', reject);
   });
   return Number(/^holdfast_log_room_bytes\{.*\} (\d+)$/m.exec(await readText(answer))?.[1]);
-}
-
-async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + SEEN_WITHIN_MS;
-  while (!(await holds())) {
-    if (performance.now() > deadlineMs)
-      throw new Error(`${what}: timed out after ${SEEN_WITHIN_MS} ms`);
-    await delay(20);
-  }
 }

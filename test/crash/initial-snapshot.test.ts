@@ -5,12 +5,12 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, test } from 'vitest';
+import { freePort } from '#base/testing/free-port.ts';
 import { NODE_MAIN } from '#local/programs.ts';
 import type { BootstrapRecord } from '#protocol/admin/wire.ts';
 import type { MemberStatus } from '#node/admin/handler.ts';
@@ -34,14 +34,6 @@ interface Running {
   status(): Promise<MemberStatus>;
   ask(method: string, path: string, body?: string | Uint8Array): Promise<Record<string, unknown>>;
   kill(): Promise<unknown>;
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const address = server.address();
-  server.close();
-  return typeof address === 'object' && address !== null ? address.port : 0;
 }
 
 /** Runs a member on the data in `name`. */

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Cluster } from 'ioredis';
 import { expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { type ClusterEvent, LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
@@ -20,13 +21,7 @@ metadata: {name: shop}
 spec: {tlsEnabled: false}
 `;
 
-async function until<T>(poll: () => Promise<T | null> | T | null): Promise<T> {
-  for (;;) {
-    const found = await Promise.resolve(poll()).catch(() => null);
-    if (found !== null) return found;
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-}
+const TIMEOUT_MS = 120_000;
 
 test('a shard recovers with its one remaining disk, and refuses a lost disk that returns', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-recovery-'));
@@ -47,21 +42,27 @@ test('a shard recovers with its one remaining disk, and refuses a lost disk that
     const survivor = primary === 'shop-0001-001' ? 'shop-0001-002' : 'shop-0001-001';
     const { commitIndex } = await shop.statusOf(primary);
     // The survivor may not have received every committed entry yet.
-    await until(async () => (await shop.statusOf(survivor)).lastIndex >= commitIndex || null);
+    await eventually(
+      'the replicated writes',
+      TIMEOUT_MS,
+      async () => (await shop.statusOf(survivor)).lastIndex >= commitIndex || undefined,
+    );
     const former = await shop.statusOf(primary);
     // One disk is lost. The other returns later.
     const kept = join(directory, 'kept');
     renameSync(dataOf(primary), kept);
     rmSync(dataOf('shop-0001-l01'), { recursive: true, force: true });
-    const advice = await until(
-      () => messages().find((text) => text.includes('recover shop')) ?? null,
+    const advice = await eventually('the advice', TIMEOUT_MS, () =>
+      messages().find((text) => text.includes('recover shop')),
     );
     expect(advice).toContain('of 3 voters there is only');
     const [, wrong, argument] = /recover shop ((0001\/[^:]+:)\d+)/.exec(advice) ?? [];
     expect(wrong).toContain(survivor);
 
     expect(requestRecovery(directory, 'shop', `${argument}1`)).toBe(true);
-    await until(() => messages().find((text) => text.includes('is refused')) ?? null);
+    await eventually('the refusal', TIMEOUT_MS, () =>
+      messages().find((text) => text.includes('is refused')),
+    );
     expect(await shop.primaryOf('0001')).toBeNull();
 
     expect(requestRecovery(directory, 'shop', wrong)).toBe(true);
@@ -69,22 +70,22 @@ test('a shard recovers with its one remaining disk, and refuses a lost disk that
     for (let i = 0; i < WRITES; i++) expect(await client.get(`key:${i}`)).toBe(String(i));
     expect(await client.set('after', 'all')).toBe('OK');
     // With only two voters, losing one more disk would lose the majority again.
-    const hasAllVoters = async (): Promise<true | null> => {
+    const hasAllVoters = async (): Promise<true | undefined> => {
       const { voters } = await shop.statusOf((await shop.primaryOf('0001')) ?? '');
-      return voters.length === 3 || null;
+      return voters.length === 3 || undefined;
     };
-    await until(hasAllVoters);
+    await eventually('three voters', TIMEOUT_MS, hasAllVoters);
 
     renameSync(dataOf(primary), join(directory, 'newer'));
     renameSync(kept, dataOf(primary));
     shop.kill(primary, 'SIGKILL');
-    const back = await until(async () => {
+    const back = await eventually('the returned member', TIMEOUT_MS, async () => {
       const status = await shop.statusOf(primary);
-      return status.ready ? status : null;
+      return status.ready ? status : undefined;
     });
     expect(back.memberId).not.toBe(former.memberId);
     await shop.ready();
-    await until(hasAllVoters);
+    await eventually('three voters', TIMEOUT_MS, hasAllVoters);
     const now = await shop.statusOf((await shop.primaryOf('0001')) ?? '');
     expect(now.voters).toHaveLength(3);
     expect(now.voters).not.toContain(former.memberId);

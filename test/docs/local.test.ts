@@ -25,7 +25,7 @@ let cluster: ChildProcess;
 let output = '';
 
 /** Returns a `--base-port` option with enough free ports for `shards` shards with one replica each. */
-async function freePort(shards: number): Promise<string> {
+async function basePortFlag(shards: number): Promise<string> {
   const kinds = Array.from({ length: shards }, () => ['data', 'data', 'log'] as const).flat();
   const [{ client }] = await choosePorts(kinds, 0);
   return ` --base-port ${client}`;
@@ -67,7 +67,7 @@ beforeAll(async () => {
     symlinkSync(join(ROOT, name), join(folder, name));
   }
   const local = lineOf('docs/how-to/local-mode.md', 'bin/holdfast local');
-  await startCluster(`${local}${await freePort(1)}`);
+  await startCluster(`${local}${await basePortFlag(1)}`);
   copyFileSync(join(folder, '.data/quickstart/ca.crt'), join(folder, 'ca.crt'));
 }, 180_000);
 
@@ -135,14 +135,14 @@ test('a local cluster is backed up, exported and restored', async () => {
       '/tmp/backups': join(folder, 'backups'),
       'quickstart/ID/2026-01-01-03-00-00.json': object,
       '/tmp/restored': join(folder, 'restored'),
-      ' --base-port 7000': `${await freePort(3)} --once`,
+      ' --base-port 7000': `${await basePortFlag(3)} --once`,
     },
   );
   expect(restored).toContain('three-shards: ready after');
   const imported = await paste(lineOf('docs/how-to/local-mode.md', 'dump.rdb'), {
     '/var/lib/redis': join(folder, 'backups'),
     'dump.rdb': object.replace('.json', '.rdb'),
-    '/tmp/imported': `${join(folder, 'imported')}${await freePort(1)} --once`,
+    '/tmp/imported': `${join(folder, 'imported')}${await basePortFlag(1)} --once`,
   });
   expect(imported).toContain('quickstart: ready after');
 }, 180_000);
@@ -194,7 +194,7 @@ test('the User and ACL of the manual require a password', async () => {
   ];
   writeFileSync(join(folder, 'users.yaml'), documents.join('---\n'));
   await stopCluster();
-  await startCluster(`bin/holdfast local users.yaml --data .users${await freePort(1)}`);
+  await startCluster(`bin/holdfast local users.yaml --data .users${await basePortFlag(1)}`);
   const whoami = `${printedCommand()} acl whoami`;
   expect(await paste(whoami, { '--askpass': `--pass ${password}` })).toBe('app-user\n');
   expect(await paste(whoami, { '--user app-user --askpass': '' })).toMatch(/^NOAUTH/);

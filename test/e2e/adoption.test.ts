@@ -4,9 +4,9 @@
  * repeated.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { ClientPod } from './client-pod.ts';
 import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
-import { eventually } from './shell.ts';
 
 const KEYS = 500;
 const CLAIMS = 'persistentvolumeclaims';

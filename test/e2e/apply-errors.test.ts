@@ -4,8 +4,8 @@
  * namespaces.
  */
 import { afterAll, describe, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
-import { eventually } from './shell.ts';
 
 const made: Namespace[] = [];
 

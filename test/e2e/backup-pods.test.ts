@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Snapshot } from '#api/kinds.ts';
 import { LABELS } from '#api/names.ts';
+import { eventually } from '#base/testing/eventually.ts';
 import { bucketKeys, NO_BUCKET, startBucket } from './bucket.ts';
 import { driver } from './choose-driver.ts';
 import { API, type KubeObject, memoryCluster, Namespace } from './cluster.ts';
@@ -15,7 +16,7 @@ import { PROJECT_FOLDER } from './images.ts';
 import { SIDECAR, startInjector } from './injector.ts';
 import { withoutPower } from './power-cut.ts';
 import { SYSTEM_NAMESPACE } from './setup.ts';
-import { eventually, kubectl, run } from './shell.ts';
+import { kubectl, run } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
 const READY = { type: 'Ready', status: 'True' };

@@ -6,12 +6,13 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Snapshot } from '#api/kinds.ts';
+import { eventually } from '#base/testing/eventually.ts';
 import { bucketKeys, NO_BUCKET, startBucket } from './bucket.ts';
 import { ClientPod } from './client-pod.ts';
 import { acl, API, memoryCluster, Namespace, secret, user } from './cluster.ts';
 import { PROJECT_FOLDER } from './images.ts';
 import { underLoad } from './load.ts';
-import { eventually, kubectl, run } from './shell.ts';
+import { kubectl, run } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
 const KEYS = 500;

@@ -1,13 +1,14 @@
 /** Rotates both CAs under load. The clients read the CA only at their start, and one keeps opening connections. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { lineOf } from '../docs/excerpts.ts';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
 import { PROJECT_FOLDER } from './images.ts';
 import { type Load, underLoad } from './load.ts';
 import { withNewConnections } from './new-connections.ts';
-import { eventually, run } from './shell.ts';
+import { run } from './shell.ts';
 
 let namespace: Namespace;
 let load: Load;

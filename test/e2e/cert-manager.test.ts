@@ -4,6 +4,7 @@
  */
 import { X509Certificate } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { createCa } from '#control/pki/certificate.ts';
 import { EXPECTED_SKIPS } from '../tiers/failures.ts';
 import { change } from './change.ts';
@@ -11,7 +12,7 @@ import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace, secret } from './cluster.ts';
 import { type Load, underLoad, waitForStableAddresses } from './load.ts';
 import { withNewConnections } from './new-connections.ts';
-import { eventually, kubectl } from './shell.ts';
+import { kubectl } from './shell.ts';
 
 const CRD = ['get', 'crd', 'certificates.cert-manager.io', '--ignore-not-found'];
 const IS_INSTALLED = (await kubectl(CRD)).trim() !== '';

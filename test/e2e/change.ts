@@ -3,8 +3,8 @@
  * because a transient one such as `Reconciling` can appear and disappear between two polls.
  */
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { eventually } from '#base/testing/eventually.ts';
 import type { Namespace } from './cluster.ts';
-import { eventually } from './shell.ts';
 
 export class Change {
   readonly #namespace: Namespace;

@@ -3,9 +3,9 @@
  * Pub/Sub and a client-side cache.
  */
 import { expect } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import type { RunningProgram } from './client-pod.ts';
 import type { Load } from './load.ts';
-import { eventually } from './shell.ts';
 
 /** The number of rounds before the failover, and again after it. In a round, every client makes progress. */
 const ROUNDS = 10;

@@ -1,8 +1,9 @@
 /** Kubernetes helpers for the e2e tests: create namespaces, apply manifests, read objects and wait for conditions. */
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { eventually } from '#base/testing/eventually.ts';
 import { listResources, readResource } from './read.ts';
-import { eventually, kubectl, run } from './shell.ts';
+import { kubectl, run } from './shell.ts';
 
 export const API = 'holdfast.dev/v1alpha1';
 

@@ -5,12 +5,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { blockOf, lineOf, withReal } from '../docs/excerpts.ts';
 import { ClientPod } from './client-pod.ts';
 import { Namespace } from './cluster.ts';
 import { Terminal } from './pasted.ts';
 import { RELEASE, SYSTEM_NAMESPACE } from './setup.ts';
-import { eventually, run } from './shell.ts';
+import { run } from './shell.ts';
 
 const OTHER_NAMESPACE = 'e2e-connect-web';
 

@@ -3,9 +3,9 @@
  * the new primary and on the restarted member.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
-import { eventually } from './shell.ts';
 
 const MIB = 2 ** 20;
 const VALUES = 40_000;

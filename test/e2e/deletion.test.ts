@@ -3,9 +3,10 @@
  * cluster never overwrites retained volumes.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { Change, change } from './change.ts';
 import { memoryCluster, Namespace, unprotect } from './cluster.ts';
-import { eventually, kubectl } from './shell.ts';
+import { kubectl } from './shell.ts';
 
 let namespace: Namespace;
 

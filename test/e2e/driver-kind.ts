@@ -3,10 +3,11 @@
  * labels. If it does not exist, it is created from kind.yaml and kept for the next run.
  */
 import { join } from 'node:path';
+import { eventually } from '#base/testing/eventually.ts';
 import { CONTROL } from './driver.ts';
 import type { Driver } from './driver.ts';
 import { listNodes } from './driver-nodes.ts';
-import { eventually, kubectl, run } from './shell.ts';
+import { kubectl, run } from './shell.ts';
 
 const CLUSTER = process.env['KIND_CLUSTER'] ?? 'holdfast-e2e';
 

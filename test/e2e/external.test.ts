@@ -5,10 +5,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Cluster, Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { blockOf } from '../docs/excerpts.ts';
 import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
 import { Terminal } from './pasted.ts';
-import { eventually } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
 const PASSWORD = 'app-password-0123456789';

@@ -4,6 +4,7 @@
  * unavailable. Applications with queues, streams, Pub/Sub and search use the same cluster.
  */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
 import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
@@ -19,7 +20,7 @@ import {
   withFastWriters,
 } from './load.ts';
 import { SYSTEM_NAMESPACE } from './setup.ts';
-import { eventually, kubectl } from './shell.ts';
+import { kubectl } from './shell.ts';
 import { Terms } from './terms.ts';
 
 const PASSWORD = 'app-user-password-0123456789';

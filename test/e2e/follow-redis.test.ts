@@ -1,10 +1,10 @@
 /** Migrates from a real Redis with a password, with the code blocks of the manual. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { blockOf } from '../docs/excerpts.ts';
 import { ClientPod } from './client-pod.ts';
 import { Namespace } from './cluster.ts';
 import { Terminal } from './pasted.ts';
-import { eventually } from './shell.ts';
 
 const PASSWORD = 'password-of-the-source';
 const OTHER_PASSWORD = 'another-password';

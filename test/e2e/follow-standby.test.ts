@@ -4,12 +4,12 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { eventually } from '#base/testing/eventually.ts';
 import { blockOf } from '../docs/excerpts.ts';
 import { bucketKeys, NO_BUCKET, startBucket } from './bucket.ts';
 import { ClientPod, type RunningProgram } from './client-pod.ts';
 import { DEFAULT_DENY, memoryCluster, Namespace } from './cluster.ts';
 import { Terminal } from './pasted.ts';
-import { eventually } from './shell.ts';
 
 /** An acknowledged write, as clients/switchover.mjs prints it. */
 interface Write {

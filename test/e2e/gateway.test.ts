@@ -5,13 +5,14 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
 import { acl, helm, Namespace, secret } from './cluster.ts';
 import { CONTROL } from './driver.ts';
 import { holdfastImage, PROJECT_FOLDER } from './images.ts';
 import { install, RELEASE, SYSTEM_NAMESPACE } from './setup.ts';
-import { eventually, kubectl, sleep } from './shell.ts';
+import { kubectl, sleep } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
 const NAMESPACE = 'e2e-gateway';

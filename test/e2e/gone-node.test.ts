@@ -3,11 +3,12 @@
  * rebuild the member on a new volume on another node without manual action. No acknowledged write may be lost.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
 import { underLoad } from './load.ts';
-import { eventually, kubectl, sleep } from './shell.ts';
+import { kubectl, sleep } from './shell.ts';
 
 /** How long the operator caches the node list when it chooses zones. */
 const NODES_READ_MS = 1000;

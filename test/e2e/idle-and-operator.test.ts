@@ -2,10 +2,11 @@
  * Checks that an idle operator writes no objects, and that restarting or upgrading the operator restarts no members.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
 import { farWindow } from './far-window.ts';
 import { SYSTEM_NAMESPACE } from './setup.ts';
-import { eventually, kubectl, sleep } from './shell.ts';
+import { kubectl, sleep } from './shell.ts';
 
 /** Set IDLE_MINUTES=10 for the full-length test. */
 const IDLE_MS = Number(process.env['IDLE_MINUTES'] ?? 1) * 60_000;

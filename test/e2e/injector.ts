@@ -3,11 +3,12 @@
  * sidecar is the first container and never exits by itself. A pod with the label `sidecar: native` gets a native
  * sidecar.
  */
+import { eventually } from '#base/testing/eventually.ts';
 import { createCa, issue } from '#control/pki/certificate.ts';
 import { ClientPod } from './client-pod.ts';
 import type { Namespace } from './cluster.ts';
 import { holdfastImage } from './images.ts';
-import { eventually, kubectl } from './shell.ts';
+import { kubectl } from './shell.ts';
 
 const NAME = 'holdfast-e2e-injector';
 const PORT = 8443;

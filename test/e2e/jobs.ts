@@ -3,8 +3,8 @@
  * their results.
  */
 import { expect } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import type { Load } from './load.ts';
-import { eventually } from './shell.ts';
 
 /** The results for one hash tag. */
 interface Lane {

@@ -1,9 +1,10 @@
 /** Injects a fault under load. Writers record every acknowledged write during the fault and for a while afterward. */
+import { eventually } from '#base/testing/eventually.ts';
 import type { ClientPod, RunningProgram } from './client-pod.ts';
 import type { Namespace } from './cluster.ts';
 import { evaluateLedger } from './ledger.ts';
 import type { LedgerResult } from './ledger.ts';
-import { eventually, sleep } from './shell.ts';
+import { sleep } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
 /** The minimum duration of the load after a fault begins, long enough to observe its effect. */

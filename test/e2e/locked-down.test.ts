@@ -6,6 +6,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
+import { eventually } from '#base/testing/eventually.ts';
 import { blockOf } from '../docs/excerpts.ts';
 import { bucketKeys, NO_BUCKET, startBucket } from './bucket.ts';
 import { driver } from './choose-driver.ts';
@@ -13,7 +14,7 @@ import { ClientPod } from './client-pod.ts';
 import { acl, API, helm, memoryCluster, Namespace } from './cluster.ts';
 import { PROJECT_FOLDER } from './images.ts';
 import { RELEASE, SYSTEM_NAMESPACE } from './setup.ts';
-import { eventually, kubectl, run } from './shell.ts';
+import { kubectl, run } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
 const DOOMED = 'e2e-doomed';

@@ -1,6 +1,6 @@
 /** Opens new TLS connections again and again while a cluster changes. */
+import { eventually } from '#base/testing/eventually.ts';
 import type { Load } from './load.ts';
-import { eventually } from './shell.ts';
 
 /** Each connection runs one command. The program ends when a line arrives on stdin. */
 const PROGRAM = `

@@ -5,6 +5,7 @@
  */
 import { randomInt } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { Prng } from '#base/prng.ts';
 import { Change } from './change.ts';
 import { ClientPod } from './client-pod.ts';
@@ -12,7 +13,7 @@ import { memoryCluster, Namespace } from './cluster.ts';
 import { underLoad } from './load.ts';
 import { holder, kill, setKillable } from './operator-pods.ts';
 import { expectShards } from './shape.ts';
-import { eventually, sleep } from './shell.ts';
+import { sleep } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
 const KILLS = 20;

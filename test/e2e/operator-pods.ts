@@ -1,6 +1,7 @@
 /** Finds and kills the leading operator. */
+import { eventually } from '#base/testing/eventually.ts';
 import { SYSTEM_NAMESPACE } from './setup.ts';
-import { eventually, kubectl } from './shell.ts';
+import { kubectl } from './shell.ts';
 
 /** A shell command that kills every Node process. In the operator's pod, the operator is the only one. */
 const KILL = `for p in /proc/[0-9]*; do case $(readlink $p/exe) in */node) kill -9 \${p#/proc/};; esac; done`;

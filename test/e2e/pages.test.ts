@@ -7,6 +7,7 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
+import { eventually } from '#base/testing/eventually.ts';
 import { blockOf, lineOf, withReal } from '../docs/excerpts.ts';
 import { change } from './change.ts';
 import { driver } from './choose-driver.ts';
@@ -14,7 +15,7 @@ import { helm, memoryCluster, Namespace } from './cluster.ts';
 import { holdfastImage, PROJECT_FOLDER } from './images.ts';
 import { Terminal } from './pasted.ts';
 import { RELEASE, SYSTEM_NAMESPACE } from './setup.ts';
-import { eventually, kubectl } from './shell.ts';
+import { kubectl } from './shell.ts';
 
 const [REPOSITORY, TAG] = holdfastImage().split(/:(?=[^:]+$)/);
 const MONITORING_KINDS = ['PodMonitor', 'ServiceMonitor', 'PrometheusRule'];

@@ -4,11 +4,11 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Snapshot } from '#api/kinds.ts';
+import { eventually } from '#base/testing/eventually.ts';
 import { blockOf, withReal } from '../docs/excerpts.ts';
 import { bucketKeys, NO_BUCKET, startBucket } from './bucket.ts';
 import { API, DEFAULT_DENY, memoryCluster, Namespace } from './cluster.ts';
 import { Terminal } from './pasted.ts';
-import { eventually } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
 const NAMESPACE = 'e2e-point-in-time';

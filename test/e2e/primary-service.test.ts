@@ -3,6 +3,7 @@
  * measures the outage of each endpoint if one node takes both the primary and the leading operator.
  */
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { Change } from './change.ts';
 import { driver } from './choose-driver.ts';
 import { ClientPod, type RunningProgram } from './client-pod.ts';
@@ -11,7 +12,6 @@ import { holder, system } from './operator-pods.ts';
 import { withoutPower } from './power-cut.ts';
 import { listResources } from './read.ts';
 import { SYSTEM_NAMESPACE } from './setup.ts';
-import { eventually } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
 /** Writes through each endpoint four times a second, each time with a new client that gets one second. */

@@ -4,6 +4,7 @@
  * proceeds without it, and must complete once the zone returns. No acknowledged write may be lost.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { Change, change } from './change.ts';
 import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
@@ -13,7 +14,6 @@ import { withJobs } from './jobs.ts';
 import { type Load, underLoad } from './load.ts';
 import { cutPower, withoutPower } from './power-cut.ts';
 import { expectShards } from './shape.ts';
-import { eventually } from './shell.ts';
 
 /** The members of a shard for each replica count. A shard has an odd number of voters, and at least three. */
 const MEMBERS: Readonly<Record<number, readonly string[]>> = {

@@ -5,6 +5,7 @@
  */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { Change, change } from './change.ts';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
@@ -14,7 +15,7 @@ import { ioPathsOf } from './io-paths.ts';
 import { type Load, underLoad } from './load.ts';
 import { withNewConnections } from './new-connections.ts';
 import { SYSTEM_NAMESPACE } from './setup.ts';
-import { eventually, kubectl, run } from './shell.ts';
+import { kubectl, run } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
 const FIXED_SIZE = 'holdfast-e2e-fixed-size';

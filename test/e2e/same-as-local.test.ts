@@ -6,12 +6,12 @@ import { Cluster } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Kind } from '#api/kinds.ts';
 import type { ConditionValue } from '#api/schema/blocks.ts';
+import { eventually } from '#base/testing/eventually.ts';
 import { fieldAt, type KubeObject, listAt } from '#kube/object.ts';
 import { LocalControlPlane } from '#local/control-plane/control-plane.ts';
 import { clusterFiles } from '#local/files.ts';
 import { ClientPod } from './client-pod.ts';
 import { acl, API, memoryCluster, Namespace, secret, user } from './cluster.ts';
-import { eventually } from './shell.ts';
 
 const PASSWORD = 'same-as-local-password-0123456789';
 const KEYS = 100;

@@ -3,9 +3,9 @@
  * quota. The status must name the cause, nothing irreversible may happen, and a corrected spec must take effect.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { Change, change } from './change.ts';
 import { type KubeObject, memoryCluster, Namespace } from './cluster.ts';
-import { eventually } from './shell.ts';
 
 const MEMBERS = 'holdfast.dev/cluster=shop';
 const PLACEHOLDERS = 'holdfast.dev/placeholder=shop';

@@ -1,7 +1,7 @@
 /** Checks a cluster's shards and slots after resharding. */
 import { expect } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import type { Namespace } from './cluster.ts';
-import { eventually } from './shell.ts';
 
 /** Waits until the cluster has exactly `count` shards of three members, with the slots divided evenly among them. */
 export async function expectShards(

@@ -50,27 +50,3 @@ export function sleep(ms: number): Promise<void> {
     setTimeout(resolve, ms);
   });
 }
-
-/** Retries `attempt` until it returns a value other than undefined. On timeout, throws with the last error. */
-export async function eventually<T>(
-  what: string,
-  timeoutMs: number,
-  attempt: () => Promise<T | undefined>,
-  everyMs = 500,
-): Promise<T> {
-  const startedMs = performance.now();
-  let why: unknown = 'not yet';
-  for (;;) {
-    try {
-      const found = await attempt();
-      if (found !== undefined) return found;
-    } catch (error) {
-      why = error;
-    }
-    if (performance.now() - startedMs > timeoutMs) {
-      const reason = why instanceof Error ? why.message : String(why);
-      throw new Error(`${what}: timed out after ${timeoutMs} ms: ${reason}`);
-    }
-    await sleep(everyMs);
-  }
-}

@@ -2,9 +2,9 @@
  * Runs the test/wire applications that have no cluster support in a pod, each configured with only the URL of a
  * standalone-mode cluster. They run concurrently until they are stopped, and then report any lost work.
  */
+import { eventually } from '#base/testing/eventually.ts';
 import type { ProgramResult } from '../wire/program.ts';
 import type { ClientPod, RunningProgram } from './client-pod.ts';
-import { eventually } from './shell.ts';
 
 /**
  * The number of primary changes: one for the network partition, one for the pod deletion and two for the rolling

@@ -4,11 +4,11 @@
  * lost and no read may be stale.
  */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
 import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
 import { type Load, underLoad, withFastWriters } from './load.ts';
-import { eventually } from './shell.ts';
 import { StandalonePrograms } from './standalone-programs.ts';
 
 const PASSWORD = 'app-user-password-0123456789';

@@ -6,6 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { Change } from './change.ts';
 import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
@@ -13,7 +14,7 @@ import { helm, memoryCluster, Namespace } from './cluster.ts';
 import { holdfastImage, PROJECT_FOLDER } from './images.ts';
 import { underLoad } from './load.ts';
 import { install, RELEASE, SYSTEM_NAMESPACE } from './setup.ts';
-import { eventually, kubectl, run } from './shell.ts';
+import { kubectl, run } from './shell.ts';
 import { IS_FULL } from './size.ts';
 import { PREVIOUS_RELEASE } from '../released/previous.ts';
 

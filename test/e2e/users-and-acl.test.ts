@@ -3,9 +3,9 @@
  * revocation.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { ClientPod } from './client-pod.ts';
 import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
-import { eventually } from './shell.ts';
 
 const FIRST = 'first-password-0123456789';
 const SECOND = 'second-password-0123456789';

@@ -3,11 +3,11 @@
  * action. Every acknowledged key must survive, even after both data members have been replaced.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { driver } from './choose-driver.ts';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace, secret } from './cluster.ts';
 import { underLoad } from './load.ts';
-import { eventually } from './shell.ts';
 
 const cluster = driver();
 let namespace: Namespace;

@@ -3,11 +3,12 @@
  * test acts as the node autoscaler.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually } from '#base/testing/eventually.ts';
 import { Change, change } from './change.ts';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
 import { underLoad } from './load.ts';
-import { eventually, kubectl } from './shell.ts';
+import { kubectl } from './shell.ts';
 
 const POOL = 'e2e.holdfast.dev/pool';
 const ZONE = 'topology.kubernetes.io/zone';

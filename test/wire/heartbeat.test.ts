@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';
+import { until } from '#base/testing/eventually.ts';
 import { LocalCluster, type LocalMember } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
@@ -47,7 +48,7 @@ async function startCluster(nodeOptions: Partial<Options>): Promise<LocalCluster
   cleanups.push(() => cluster.stop());
   await cluster.start();
   for (const { ports } of cluster.members()) {
-    await until(async () => (await heartbeatLinks(ports.metrics)) === 2);
+    await until(async () => (await heartbeatLinks(ports.metrics)) === 2, 'the members', 20);
   }
   return cluster;
 }
@@ -56,10 +57,6 @@ async function startCluster(nodeOptions: Partial<Options>): Promise<LocalCluster
 async function heartbeatLinks(metricsPort: number): Promise<number> {
   const answer = await fetch(`http://127.0.0.1:${metricsPort}/metrics`);
   return (await answer.text()).split(/^holdfast_pulse_link_up\{.*\} 1$/m).length - 1;
-}
-
-async function until(done: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await done())) await sleep(20);
 }
 
 async function primaryOf(cluster: LocalCluster): Promise<LocalMember> {
@@ -141,7 +138,11 @@ test('a value of 200 MiB is written without an election', async () => {
   expect(await client.set('k', Buffer.alloc(LARGE_BYTES, 'x'))).toBe('OK');
   expect(await client.strlen('k')).toBe(LARGE_BYTES);
   for (const { name, kind } of cluster.members()) {
-    await until(async () => (await cluster.statusOf(name)).keys === (kind === 'log' ? 0 : 1));
+    await until(
+      async () => (await cluster.statusOf(name)).keys === (kind === 'log' ? 0 : 1),
+      'the members',
+      20,
+    );
     expect((await cluster.statusOf(name)).term).toBe(term);
   }
 });

@@ -1,8 +1,9 @@
 /** Manages the manifest, the keys and the saved objects of the encrypted cluster `shop`. */
 import { randomBytes } from 'node:crypto';
+import { eventually } from '#base/testing/eventually.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { memoryCluster, type Namespace, secret } from '../cluster.ts';
-import { eventually, kubectl } from '../shell.ts';
+import { kubectl } from '../shell.ts';
 
 /** The kinds that a backup tool restores from their manifests. */
 export const RESTORABLE_KINDS = [

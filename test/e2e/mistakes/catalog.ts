@@ -1,8 +1,8 @@
 /** Lists the mistakes of an administrator, and decides which of them may overlap. */
+import { eventually } from '#base/testing/eventually.ts';
 import type { Prng } from '#base/prng.ts';
 import { isRecord, type KubeObject } from '#kube/object.ts';
 import { holder, kill } from '../operator-pods.ts';
-import { eventually } from '../shell.ts';
 import {
   type Administrator,
   ALL_KINDS,

@@ -1,8 +1,8 @@
 /** Waits until the cluster matches its last good spec again, and prints the evidence if it does not. */
+import { eventually } from '#base/testing/eventually.ts';
 import { fieldAt, type KubeObject } from '#kube/object.ts';
 import { system } from '../operator-pods.ts';
 import { expectShards } from '../shape.ts';
-import { eventually } from '../shell.ts';
 import { type Administrator, ALL_KINDS, referenceOf, RESTORABLE_KINDS } from './administrator.ts';
 
 const CONVERGENCE_MS = 600_000;

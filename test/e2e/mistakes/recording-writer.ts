@@ -1,7 +1,7 @@
 /** Writes numbered keys to the cluster `shop` through any outage, and verifies all that were acknowledged. */
+import { eventually } from '#base/testing/eventually.ts';
 import { ClientPod, type RunningProgram } from '../client-pod.ts';
 import type { Namespace } from '../cluster.ts';
-import { eventually } from '../shell.ts';
 
 const NODE = ['node', '--input-type=module'];
 const CONNECT = `

@@ -26,7 +26,7 @@ import {
   type RefusingProxy,
   startProxy,
 } from '#backup/store/testing/refusing-proxy.ts';
-import { freePort } from '#backup/store/testing/s3-server.ts';
+import { freePort } from '#base/testing/free-port.ts';
 import type { GcsLocation } from './credentials.ts';
 
 const MIB = 1 << 20;

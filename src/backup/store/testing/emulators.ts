@@ -6,7 +6,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePort, untilListening } from './s3-server.ts';
+import { freePort } from '#base/testing/free-port.ts';
+import { untilListening } from './s3-server.ts';
 
 const FOLDER = join(import.meta.dirname, '../../../../node_modules/.emulators');
 const AZURITE = join(FOLDER, 'azurite-3.37.0/node_modules/.bin/azurite-blob');
