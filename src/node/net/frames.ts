@@ -8,6 +8,8 @@
 import { ByteWriter } from '#base/bytes.ts';
 
 export const FRAME_HELLO = 0;
+/** Sent instead of a hello to make the connection a tunnel (tunnel/tunnel.ts). */
+export const FRAME_TUNNEL = 250;
 /** Asks the peer to check all its links (liveness.ts). */
 export const FRAME_ALARM = 251;
 /** Has no content, so the peer only acknowledges it with a ping. */

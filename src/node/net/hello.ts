@@ -28,6 +28,8 @@ export interface PeerIdentity {
   readonly takesMessages: boolean;
   /** True if the member supports silent links (`liveness.ts`) and gossip summaries; false for an older version. */
   readonly allowsSilence: boolean;
+  /** True if the member accepts proxied clients through a tunnel; false for an older version. */
+  readonly takesTunnels: boolean;
   /**
    * The purpose of the link (`pulse` is a heartbeat link). It keeps a heartbeat link to a wrong address from replacing
    * a peer link.
@@ -92,6 +94,7 @@ export function decodeHello(
       formatLevel,
       takesMessages: takesMessages === true,
       allowsSilence: allowsSilence === true,
+      takesTunnels: hello['takesTunnels'] === true,
       link: self.link,
     },
   };

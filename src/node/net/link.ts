@@ -24,6 +24,7 @@ import {
   FRAME_REFUSED,
   FrameReader,
   writeFrame,
+  FRAME_TUNNEL,
 } from './frames.ts';
 import { MAX_HELLO_BYTES, decodeHello, encodeHello } from './hello.ts';
 import type { PeerIdentity } from './hello.ts';
@@ -49,6 +50,8 @@ export interface LinkOwner {
    * refuse it.
    */
   client(link: Link, introduction: Uint8Array): void;
+  /** The same for a tunnel. */
+  tunnel(link: Link): void;
   up(link: Link): void;
   /** `payload` is valid only during the call. */
   frame(link: Link, type: number, payload: Uint8Array): void;
@@ -224,6 +227,7 @@ export class Link implements StreamHandler {
       else if (type === FRAME_ALARM) this.#owner.alarmed();
     } else if (type === FRAME_HELLO) this.#greeted(payload);
     else if (type === FRAME_CLIENT && !this.dialled) this.#owner.client(this, payload);
+    else if (type === FRAME_TUNNEL && !this.dialled) this.#owner.tunnel(this);
     else this.close('no hello');
   }
 

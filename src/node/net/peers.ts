@@ -24,6 +24,7 @@ import { decodeIntroduction, type Introduction } from './proxy-handshake.ts';
 import { Target } from './target.ts';
 import type { PeerTarget } from './target.ts';
 import type { TlsFiles } from './tls-files.ts';
+import { Tunnels } from './tunnel/tunnels.ts';
 
 export interface PeerLinksOptions {
   readonly transport: Transport;
@@ -62,7 +63,7 @@ export interface PeerEvents {
 
 export const DIAL_TIMEOUT_MS = 2000;
 /** The maximum number of connections that have not sent a hello yet. */
-const MAX_GREETING = 256;
+const MAX_GREETING = 512;
 /** The refusal of a duplicate link. It is part of the peer protocol, because the other member compares it. */
 const ANOTHER_LINK = 'another link is up';
 const REFUSED_REPEAT_MS = 60_000;
@@ -78,6 +79,7 @@ export class PeerLinks implements Peers, LinkOwner {
   readonly #options: PeerLinksOptions;
   readonly #events: PeerEvents;
   readonly #streams: PeerStreams;
+  readonly #tunnels: Tunnels;
   readonly #addresses: Addresses;
   readonly #links = new Map<string, Link>();
   /** Connections without a hello yet, with the target that was dialed. */
@@ -99,7 +101,7 @@ export class PeerLinks implements Peers, LinkOwner {
       transport,
       host,
       port,
-      // Proxied clients also connect to a data member's peer port.
+      // Clients that a member of 0.2.0 proxies also connect to a data member's peer port.
       width: self.kind === 'data' && self.link === 'peer' ? STORM_SOCKETS : 1,
       clusterId: self.clusterId,
       tls,
@@ -107,6 +109,7 @@ export class PeerLinks implements Peers, LinkOwner {
       accepted: (stream) => this.#greet(stream, null),
       refused: (remote, reason) => this.#refused(hostAndPort(remote), reason),
     });
+    this.#tunnels = new Tunnels(this.#streams, options.silenceMs);
   }
 
   /**
@@ -234,6 +237,7 @@ export class PeerLinks implements Peers, LinkOwner {
     if (this.#tickTimer !== null) clearInterval(this.#tickTimer);
     for (const target of this.#targets.values()) target.stop();
     for (const link of [...this.#greeting.keys(), ...this.#links.values()]) link.close('stopping');
+    this.#tunnels.close();
     this.#streams.close();
   }
 
@@ -242,11 +246,15 @@ export class PeerLinks implements Peers, LinkOwner {
     return this.#links.get(memberId)?.peerAddress !== undefined && this.#options.tls !== null;
   }
 
-  /** Opens a separate connection for one proxied client. Unless {@link canProxyTo} holds, it only returns false. */
+  /**
+   * Opens a stream for one proxied client: a channel of a tunnel, or a separate connection to a member of 0.2.0. Unless
+   * {@link canProxyTo} holds, it only returns false.
+   */
   dialFor(memberId: string, done: (result: Stream | Error) => void): boolean {
-    const endpoint = this.#links.get(memberId)?.peerAddress;
-    if (endpoint === undefined || !this.canProxyTo(memberId)) return false;
-    this.#streams.dial(endpoint, done);
+    const link = this.#links.get(memberId);
+    if (link === undefined || !this.canProxyTo(memberId)) return false;
+    if (link.identity?.takesTunnels === true) this.#tunnels.open(link, done);
+    else this.#streams.dial(link.peerAddress, done);
     return true;
   }
 
@@ -268,6 +276,11 @@ export class PeerLinks implements Peers, LinkOwner {
     };
     const refusal = this.#events.client?.(decoded, take) ?? null;
     if (refusal !== null) link.refuse(refusal);
+  }
+
+  tunnel(link: Link): void {
+    this.#greeting.delete(link);
+    this.#tunnels.accept(link.give(), (channel) => this.#greet(channel, null));
   }
 
   accept(link: Link, identity: PeerIdentity): string | null {

@@ -107,7 +107,7 @@ interface Pair {
   readonly links: readonly PeerLinks[];
 }
 
-async function start(clientTls: boolean): Promise<Pair> {
+async function start(clientTls: boolean, takesTunnels = true): Promise<Pair> {
   const ca = await makeCa();
   const directory = writeTls(await issue(ca, [`holdfast://${CLUSTER}/member`]));
   cleanups.push(() => rmSync(directory, { recursive: true, force: true }));
@@ -118,7 +118,7 @@ async function start(clientTls: boolean): Promise<Pair> {
     const made = new PeerLinks(
       {
         transport: testTransport(),
-        self: identityOf(number, { name: `member-${number}` }),
+        self: identityOf(number, { name: `member-${number}`, takesTunnels }),
         host: '127.0.0.1',
         port: 0,
         tls,
@@ -186,12 +186,15 @@ async function readAll(socket: Socket): Promise<string> {
   return Buffer.concat(chunks).toString('latin1');
 }
 
-for (const clientTls of [false, true]) {
-  const kind = clientTls ? 'TLS' : 'plaintext';
+for (const [kind, clientTls, takesTunnels] of [
+  ['plaintext', false, true],
+  ['TLS', true, true],
+  ['without a tunnel', false, false],
+] as const) {
   const seed = Date.now() % 1_000_000;
 
   test(`every byte arrives once and in order, wherever proxying starts: ${kind} (seed ${seed})`, async () => {
-    const { primary, replica, dial } = await start(clientTls);
+    const { primary, replica, dial } = await start(clientTls, takesTunnels);
     const random = new Prng(seed);
     const socket = await dial();
     const reading = readAll(socket);
@@ -216,7 +219,7 @@ for (const clientTls of [false, true]) {
   });
 
   test(`backpressure propagates in both directions: ${kind}`, async () => {
-    const { primary, dial } = await start(clientTls);
+    const { primary, dial } = await start(clientTls, takesTunnels);
     const block = new Uint8Array(1 << 20).fill(0x3e);
     primary.onData = (connection) => connection.pause();
     const socket = await dial();

@@ -1,5 +1,5 @@
 /**
- * Proxies client connections to another member. Each proxied client gets its own connection to that member's peer port,
+ * Proxies client connections to another member. Each proxied client gets its own stream (`PeerLinks.dialFor`),
  * which starts with the client's identity (proxy-handshake.ts). Bytes are then relayed in both directions without being
  * parsed.
  *
@@ -26,14 +26,16 @@ import { encodeIntroduction } from './proxy-handshake.ts';
 /** A side is not read while more than this many bytes are buffered for the other. */
 const MAX_WAITING_BYTES = 64 * 1024;
 /**
- * If a client does not read, the serving member may disconnect it, but this member sees that only by reading on. It
- * therefore reads a little more at intervals, up to a limit.
+ * If a client does not read, the serving member may disconnect it, but without a tunnel this member sees that only by
+ * reading on. It therefore reads a little more at intervals, up to a limit.
  */
 const READ_AHEAD_EVERY_MS = 10_000;
 const READ_AHEAD_BYTES = 1024 * 1024;
 const MAX_READ_AHEAD_BYTES = 16 * 1024 * 1024;
 /** Further clients wait for their turn. Otherwise their handshakes would share the CPU until all have timed out. */
 const MAX_OPENING = 16;
+/** The channels of five replicas stay below the other member's limit on connections without a hello. */
+const MAX_OPENING_CHANNELS = 64;
 /** The waiting clients fail if the other member has accepted none for this long. */
 const QUEUE_STALL_MS = 6000;
 /** The timeout for the other member to accept the client, from the start of its turn. */
@@ -66,6 +68,7 @@ export class ProxiedConnections implements Forwarder {
     const to = memberId;
     const proxiedConnection: ProxiedConnection = new ProxiedConnection(
       client,
+      this.#links.identityOf(memberId)?.takesTunnels === true,
       encodeIntroduction({ from, to, remoteAddress, localAddress, tls, listener, profile }),
       {
         opened: () => {
@@ -95,7 +98,8 @@ export class ProxiedConnections implements Forwarder {
   #startTurns(): void {
     const isStalled = performance.now() - this.#progressAtMs > QUEUE_STALL_MS;
     for (const [connection, memberId] of this.#waiting) {
-      if (this.#opening.size >= MAX_OPENING) return;
+      if (this.#opening.size >= (connection.isTunneled ? MAX_OPENING_CHANNELS : MAX_OPENING))
+        return;
       this.#waiting.delete(connection);
       if (!isStalled && connection.dial(this.#links, memberId)) this.#opening.add(connection);
       else connection.close();
@@ -110,6 +114,7 @@ export class ProxiedConnections implements Forwarder {
 }
 
 class ProxiedConnection implements UpstreamConnection {
+  readonly isTunneled: boolean;
   readonly #client: HeldConnection;
   readonly #introduction: Uint8Array;
   /** Null until the other member is reached. */
@@ -124,10 +129,25 @@ class ProxiedConnection implements UpstreamConnection {
   #clientBufferLimit = MAX_WAITING_BYTES;
   #readAheadTimer: NodeJS.Timeout | null = null;
 
-  constructor(client: HeldConnection, introduction: Uint8Array, events: UpstreamEvents) {
+  constructor(
+    client: HeldConnection,
+    isTunneled: boolean,
+    introduction: Uint8Array,
+    events: UpstreamEvents,
+  ) {
+    this.isTunneled = isTunneled;
     this.#client = client;
     this.#introduction = introduction;
     this.#events = events;
+  }
+
+  get memoryBytes(): number {
+    return this.#upstream?.memoryBytes ?? 0;
+  }
+
+  /** A channel, unlike a socket, reports that it has drained however little it held. */
+  get #isUpstreamFull(): boolean {
+    return (this.#upstream?.bufferedBytes ?? 0) > (this.isTunneled ? 0 : MAX_WAITING_BYTES);
   }
 
   /** Returns false if this connection or the link to the member has closed meanwhile. */
@@ -169,7 +189,7 @@ class ProxiedConnection implements UpstreamConnection {
     upstream.send(frame.bytes, 0, frame.length);
   }
 
-  take(first: Uint8Array): void {
+  take(first: Uint8Array<ArrayBuffer>): void {
     const client = this.#client;
     const upstream = this.#upstream;
     invariant(
@@ -180,10 +200,10 @@ class ProxiedConnection implements UpstreamConnection {
     client.send(this.#early.bytes, FRAME_HEADER_BYTES, this.#early.length);
     upstream.follow(this.#toClient(upstream), () => undefined);
     client.follow(this.#fromClient(upstream), () => this.#dismiss());
-    upstream.send(first, 0, first.length);
+    upstream.give(first);
     upstream.resume();
     if (client.hasEnded) upstream.finish();
-    else if (upstream.bufferedBytes <= MAX_WAITING_BYTES) client.resume();
+    else if (!this.#isUpstreamFull) client.resume();
   }
 
   close(): void {
@@ -213,7 +233,8 @@ class ProxiedConnection implements UpstreamConnection {
         client.send(bytes, start, end);
         if (client.bufferedBytes <= this.#clientBufferLimit) return;
         upstream.pause();
-        this.#readAheadTimer ??= setTimeout(() => this.#readAhead(), READ_AHEAD_EVERY_MS);
+        if (!this.isTunneled)
+          this.#readAheadTimer ??= setTimeout(() => this.#readAhead(), READ_AHEAD_EVERY_MS);
       },
       drained: () => client.resume(),
       ended: () => {
@@ -232,7 +253,7 @@ class ProxiedConnection implements UpstreamConnection {
     return {
       data: (bytes, start, end) => {
         upstream.send(bytes, start, end);
-        if (upstream.bufferedBytes > MAX_WAITING_BYTES) client.pause();
+        if (this.#isUpstreamFull) client.pause();
       },
       drained: () => {
         this.#stopReadingAhead();

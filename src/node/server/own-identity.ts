@@ -19,6 +19,7 @@ export function ownIdentity(options: Options, clusterId: string, memberId: strin
     formatLevel: FORMAT_LEVEL,
     takesMessages: true,
     allowsSilence: true,
+    takesTunnels: true,
     link: 'peer',
   };
 }

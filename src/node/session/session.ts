@@ -367,7 +367,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
    * Ends this session without closing the connection, so that the client can be proxied to another member. Returns all
    * input that has not run, starting with the parked command.
    */
-  leave(): Uint8Array {
+  leave(): Uint8Array<ArrayBuffer> {
     const entry = this.#parkedEntry;
     const args = this.#parkedArgs;
     const unrun = new ReplyWriter(MAX_UNRUN_BYTES);

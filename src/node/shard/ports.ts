@@ -135,7 +135,9 @@ export interface UpstreamConnection {
    * Call after `opened`. Sends `first` and then relays all bytes in both directions. The client's handler gets no more
    * events, and reading from the client resumes.
    */
-  take(first: Uint8Array): void;
+  take(first: Uint8Array<ArrayBuffer>): void;
+  /** The memory of the client's input that the other member has not taken yet. */
+  readonly memoryBytes: number;
   /** Closes immediately, and also closes the client's connection if {@link take} was called. */
   close(): void;
 }

@@ -13,7 +13,7 @@ import {
   type StreamHandler,
   UNKNOWN_ENDPOINT,
 } from '#node/io/transport.ts';
-import { Backlog } from './backlog.ts';
+import { Backlog } from '#node/io/backlog.ts';
 import {
   ALL_SENT,
   type Binding,

@@ -19,6 +19,7 @@ export function identityOf(number: number, own: Partial<PeerIdentity> = {}): Pee
     formatLevel: 1,
     takesMessages: true,
     allowsSilence: true,
+    takesTunnels: true,
     link: 'peer',
     ...own,
   };
