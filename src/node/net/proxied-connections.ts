@@ -22,6 +22,7 @@ import { Connection } from './connection.ts';
 import { FRAME_CLIENT, FRAME_HEADER_BYTES, writeFrame } from './frames.ts';
 import type { PeerLinks } from './peers.ts';
 import { encodeIntroduction } from './proxy-handshake.ts';
+import { proxyStreamBytes } from './connection-costs.ts';
 
 /** A side is not read while more than this many bytes are buffered for the other. */
 const MAX_WAITING_BYTES = 64 * 1024;
@@ -139,6 +140,10 @@ class ProxiedConnection implements UpstreamConnection {
     this.#client = client;
     this.#introduction = introduction;
     this.#events = events;
+  }
+
+  get fixedBytes(): number {
+    return proxyStreamBytes(this.isTunneled);
   }
 
   get memoryBytes(): number {

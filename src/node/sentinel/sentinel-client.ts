@@ -3,11 +3,7 @@ import { Subscribed } from '#engine/pubsub/subscriptions.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { RequestDecoder } from '#protocol/resp/decoder.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
-import {
-  connectionBytes,
-  type MemoryShare,
-  type MemoryUser,
-} from '#node/session/connection/client-memory.ts';
+import { type MemoryShare, type MemoryUser } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection, ClientHandler } from '#node/shard/ports.ts';
 import { answer, needsPrimary } from './requests.ts';
 import type { Sentinel } from './sentinel.ts';
@@ -38,7 +34,7 @@ export class SentinelClient implements ClientHandler, MemoryUser {
   constructor(sentinel: Sentinel, connection: ClientConnection) {
     this.sentinel = sentinel;
     this.connection = connection;
-    this.#memory = sentinel.options.clientMemory.open(this, connectionBytes(connection));
+    this.#memory = sentinel.options.clientMemory.open(this, connection.fixedBytes);
   }
 
   get bufferBytes(): number {

@@ -35,7 +35,6 @@ import { ClientListener } from '#node/net/clients.ts';
 import { clusterIdOf } from '#node/net/identity.ts';
 import { TlsFiles } from '#node/net/tls-files.ts';
 import { NO_HEARTBEAT_THREAD } from '#node/raft/options.ts';
-import { connectionBytes } from '#node/session/connection/client-memory.ts';
 import { EXTERNAL_LISTENER } from '#node/session/connection/connection.ts';
 import { COMMAND_DURATION_BOUNDS_SECONDS } from '#node/session/statistics.ts';
 import { memberOptionsOf, raftOptionsOf } from '#node/shard/configure.ts';
@@ -387,7 +386,6 @@ export class Node implements AdminNode {
     this.member = member;
     this.#loop.start();
     if (this.kind === 'log') return;
-    const bytesEach = connectionBytes({ tls: this.#clientTls !== null });
     this.#clients = new ClientListener(
       {
         transport: this.#transport,
@@ -397,7 +395,7 @@ export class Node implements AdminNode {
         tls: this.#clientTls,
         clientAuth: options.clientAuth,
         maxConnections: options.maxConnections,
-        hasMemoryFor: (count) => member.host.clientMemory.hasCapacityFor(count * bytesEach),
+        hasMemoryFor: (bytes) => member.host.clientMemory.hasCapacityFor(bytes),
         keepAliveSeconds: () => member.host.settings.number('tcp-keepalive'),
         ioThreads: createIoThreadPool(options, this.#transport, this.#clientTls, this.#logger),
       },

@@ -11,7 +11,6 @@ import { ClientListener } from '#node/net/clients.ts';
 import type { TlsFiles } from '#node/net/tls-files.ts';
 import type { LinksDown } from '#node/cluster/links-down.ts';
 import { Sentinel } from '#node/sentinel/sentinel.ts';
-import { connectionBytes } from '#node/session/connection/client-memory.ts';
 import type { Member } from '#node/shard/member.ts';
 
 /** Each client process keeps one Sentinel connection open to be notified of a new primary. */
@@ -60,7 +59,6 @@ export class SentinelPort {
       return silentMs > electionTimeoutMs * SILENT ? '' : raft.leaderId;
     };
     const { clientMemory } = member.host;
-    const bytesEach = connectionBytes({ tls: tls !== null });
     this.#log = log;
     this.#sentinel = new Sentinel({
       linksDown,
@@ -90,7 +88,7 @@ export class SentinelPort {
         tls,
         clientAuth: options.clientAuth,
         maxConnections: Math.min(MAX_CONNECTIONS, options.maxConnections),
-        hasMemoryFor: (count) => clientMemory.hasCapacityFor(count * bytesEach),
+        hasMemoryFor: (bytes) => clientMemory.hasCapacityFor(bytes),
         keepAliveSeconds: () => member.host.settings.number('tcp-keepalive'),
       },
       this.#sentinel,

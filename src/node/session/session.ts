@@ -27,7 +27,7 @@ import { type AdmissionHost, admit, admitKnown } from './admission/client.ts';
 import type { ColdWait } from './admission/cold-keys.ts';
 import { mayWaitForElement } from './checks.ts';
 import { describeSession } from './connection/client-info.ts';
-import { connectionBytes, type MemoryShare, type MemoryUser } from './connection/client-memory.ts';
+import { type MemoryShare, type MemoryUser } from './connection/client-memory.ts';
 import { ClientState, type ClientStateHost } from './connection/client-state.ts';
 import { type ClientConnection, unsentMemory } from './connection/connection.ts';
 import { Input } from './connection/input.ts';
@@ -97,13 +97,9 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   #isDelayed = false;
   #ended = false;
 
-  constructor(
-    connection: ClientConnection,
-    host: SessionHost,
-    fixedBytes = connectionBytes(connection),
-  ) {
+  constructor(connection: ClientConnection, host: SessionHost) {
     super(connection, host);
-    this.memory = host.clientMemory.open(this, fixedBytes);
+    this.memory = host.clientMemory.open(this, connection.fixedBytes);
     this.input = new Input(connection, host.clientMemory);
     this.#decoder = this.input.decoder;
     this.authChanged();

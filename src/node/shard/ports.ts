@@ -136,6 +136,8 @@ export interface UpstreamConnection {
    * events, and reading from the client resumes.
    */
   take(first: Uint8Array<ArrayBuffer>): void;
+  /** The memory of the idle connection. */
+  readonly fixedBytes: number;
   /** The memory of the client's input that the other member has not taken yet. */
   readonly memoryBytes: number;
   /** Closes immediately, and also closes the client's connection if {@link take} was called. */

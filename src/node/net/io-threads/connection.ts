@@ -26,6 +26,7 @@ export class IoThreadConnection implements HeldConnection {
   readonly localAddress: string;
   readonly serverName: string;
   readonly fd: number;
+  readonly fixedBytes: number;
   readonly tls: boolean;
   readonly listener: string;
   readonly proxiedBy = null;
@@ -49,6 +50,7 @@ export class IoThreadConnection implements HeldConnection {
 
   constructor(options: IoThreadConnectionOptions) {
     this.id = options.id;
+    this.fixedBytes = options.fixedBytes ?? 0;
     this.remoteAddress = options.remoteAddress;
     this.localAddress = options.localAddress;
     this.serverName = options.serverName;

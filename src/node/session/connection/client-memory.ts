@@ -15,15 +15,11 @@
  *
  * Invariant: a connection is counted until its socket is closed, because the socket holds its unsent output.
  */
-import type { ClientConnection } from './connection.ts';
 
 const KIB = 1024;
 
-/** Fixed costs of a connection, in bytes. Proxying adds a TLS connection between the two members. */
-const PLAINTEXT_CONNECTION_BYTES = 6 * KIB;
-const TLS_CONNECTION_BYTES = 112 * KIB;
-export const PROXIED_CONNECTION_BYTES = 128 * KIB;
-
+/** The fixed cost of a connection that states none. */
+export const SESSION_BYTES = 6 * KIB;
 /** Buffers up to this size are part of the fixed cost, so that ordinary commands do not change the account. */
 export const UNCOUNTED_BYTES = 2 * KIB;
 /** How long the buffers may stay above their limit. */
@@ -53,10 +49,6 @@ const INPUT_MARGIN = 1 / 8;
 /** The parts of the unused `maxmemory` that clients may borrow: in all, and for buffers. */
 const BORROWED_SHARE = 3 / 4;
 export const BORROWED_BUFFER_SHARE = 1 / 4;
-
-export function connectionBytes({ tls }: Pick<ClientConnection, 'tls'>): number {
-  return tls ? TLS_CONNECTION_BYTES : PLAINTEXT_CONNECTION_BYTES;
-}
 
 /** A connection, as the account sees it. */
 export interface MemoryUser {
@@ -213,7 +205,7 @@ export class ClientMemory {
     return this.#fixedBytes + sharedBytes + bytes <= freeSpace;
   }
 
-  open(user: MemoryUser, fixedBytes: number): MemoryShare {
+  open(user: MemoryUser, fixedBytes = SESSION_BYTES): MemoryShare {
     this.#fixedBytes += fixedBytes;
     return new MemoryShare(this, user, fixedBytes);
   }

@@ -13,6 +13,8 @@ export interface ClientConnection {
   readonly remoteAddress: string;
   readonly localAddress: string;
   readonly tls: boolean;
+  /** The memory of the idle connection with its session; absent if it has no socket. */
+  readonly fixedBytes?: number;
   /** The host name that the client sent in its TLS handshake (SNI); absent or '' if it sent none. */
   readonly serverName?: string;
   /** The file descriptor, if the connection has one. */

@@ -8,11 +8,7 @@
  */
 import type { CommandEntry } from '#engine/commands/command-index.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import {
-  connectionBytes,
-  type MemoryShare,
-  PROXIED_CONNECTION_BYTES,
-} from '#node/session/connection/client-memory.ts';
+import { type MemoryShare, SESSION_BYTES } from '#node/session/connection/client-memory.ts';
 import { unsentMemory } from '#node/session/connection/connection.ts';
 import { continueAs, profileOf } from '#node/session/connection/profile.ts';
 import type { Refusal } from '#node/session/host.ts';
@@ -65,7 +61,7 @@ export class Proxying implements ForwardedClients {
   /** The connections that this member is proxying, with the memberId of the member that serves each. */
   readonly #outbound = new Map<UpstreamConnection, string>();
   /** The client memory shares of proxied connections, including those that are still being opened. */
-  readonly #shares = new Set<MemoryShare>();
+  readonly #shares = new Map<UpstreamConnection, MemoryShare>();
   /** Sessions that other members proxy to this one. */
   readonly #inbound = new Set<Session>();
   /** The leader to which connections are proxied, and since when. */
@@ -96,7 +92,7 @@ export class Proxying implements ForwardedClients {
     if (session.readOnly && entry.isReadOnly && this.#host.freshReplica) return null;
     if (raft.leaderId !== '' && raft.leaderId !== raft.id) {
       const hasCapacity =
-        this.isProxied(session) || this.#host.clientMemory.hasCapacityFor(PROXIED_CONNECTION_BYTES);
+        this.isProxied(session) || this.#host.clientMemory.hasCapacityFor(SESSION_BYTES);
       if (!hasCapacity) return NO_MEMORY;
       return this.#startProxying(session) ? PARK : NO_PRIMARY;
     }
@@ -161,6 +157,7 @@ export class Proxying implements ForwardedClients {
         this.#attempts.delete(session);
         this.#outbound.set(attempt.upstream, attempt.to);
         attempt.upstream.take(session.leave());
+        this.#account(attempt.upstream, session.connection);
       }
     }
   }
@@ -171,7 +168,7 @@ export class Proxying implements ForwardedClients {
       this.#host.resumeLater(session);
     }
     if (this.#outbound.size > 0) this.#closeOutdated(nowMs);
-    for (const share of this.#shares) share.update();
+    for (const share of this.#shares.values()) share.update();
   }
 
   /** After a step-down, closes the connections proxied to this member once their replies have been sent. */
@@ -188,7 +185,7 @@ export class Proxying implements ForwardedClients {
   }
 
   open(connection: ClientConnection, profile: unknown): ClientHandler {
-    const session = new Session(connection, this.#host, PROXIED_CONNECTION_BYTES);
+    const session = new Session(connection, this.#host);
     const handler = this.#host.serve(session);
     this.#inbound.add(session);
     if (!continueAs(session, profile)) {
@@ -201,7 +198,7 @@ export class Proxying implements ForwardedClients {
   #open(session: Session, attempt: Attempt, nowMs: number): void {
     const { leaderId } = this.#member.raft;
     attempt.to = leaderId;
-    let share: MemoryShare | null = null;
+
     const upstream =
       this.#ports.forwarder?.open(session.connection, leaderId, profileOf(session, nowMs), {
         opened: () => {
@@ -209,9 +206,7 @@ export class Proxying implements ForwardedClients {
           this.#ports.wake();
         },
         closed: () => {
-          if (upstream !== null) this.#outbound.delete(upstream);
-          if (share !== null) this.#shares.delete(share);
-          share?.close();
+          if (upstream !== null) this.#remove(upstream);
           attempt.upstream = null;
           attempt.isOpen = false;
           attempt.retryAtMs = this.#host.clock.monotonicMs() + RETRY_MS;
@@ -219,24 +214,31 @@ export class Proxying implements ForwardedClients {
       }) ?? null;
     attempt.upstream = upstream;
     if (upstream === null) attempt.retryAtMs = nowMs + RETRY_MS;
-    else share = this.#account(session.connection, upstream);
+    else this.#account(upstream, null);
   }
 
-  #account(connection: ClientConnection, upstream: UpstreamConnection): MemoryShare {
-    const outbound = this.#outbound;
+  /** @param client null while the client's session counts its connection. */
+  #account(upstream: UpstreamConnection, client: ClientConnection | null): void {
     const share = this.#host.clientMemory.open(
       {
         get bufferBytes(): number {
-          return outbound.has(upstream) ? unsentMemory(connection) : 0;
+          return client === null ? 0 : unsentMemory(client) + upstream.memoryBytes;
         },
         noEvict: false,
         evict: () => upstream.close(),
         resume: () => undefined,
       },
-      PROXIED_CONNECTION_BYTES + connectionBytes(connection),
+      upstream.fixedBytes + (client?.fixedBytes ?? 0),
     );
-    this.#shares.add(share);
-    return share;
+    this.#shares.get(upstream)?.close();
+    this.#shares.set(upstream, share);
+    share.measure();
+  }
+
+  #remove(upstream: UpstreamConnection): void {
+    this.#outbound.delete(upstream);
+    this.#shares.get(upstream)?.close();
+    this.#shares.delete(upstream);
   }
 
   /**

@@ -1,0 +1,18 @@
+/** States the memory of an idle connection with its session. docs/reference/limits.md has the measurement. */
+import type { IoPath } from '#node/io/transport.ts';
+
+const KIB = 1024;
+
+export function connectionBytes(path: IoPath, tls: boolean): number {
+  if (!tls) return 6 * KIB;
+  return path === 'native' ? 32 * KIB : 112 * KIB;
+}
+
+export function handshakeBytes(path: IoPath): number {
+  return path === 'native' ? 64 * KIB : 112 * KIB;
+}
+
+/** The cost of a proxied client's stream on each of the two members. */
+export function proxyStreamBytes(isTunneled: boolean): number {
+  return isTunneled ? 8 * KIB : 128 * KIB;
+}
