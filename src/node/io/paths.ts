@@ -31,3 +31,8 @@ export function trimHeap(path: IoPath): void {
 export function transportOf(path: IoPath): Transport {
   return path === 'native' ? new NativeTransport(nativeModule()) : new PortableTransport();
 }
+
+/** Like `Stream.hasPeerClosed`, for the `fd` of another thread's stream. Only native streams have one. */
+export function hasPeerClosed(fd: number): boolean {
+  return fd >= 0 && nativeModule().binding.hasPeerClosedDescriptor(fd) === 1;
+}

@@ -75,6 +75,8 @@ export interface Binding {
   unsentBytes(handle: number): number;
   /** Returns 1 if the peer has finished sending or the socket is unusable, and otherwise 0. */
   hasPeerClosed(handle: number): number;
+  /** The same for a socket of any thread. */
+  hasPeerClosedDescriptor(fd: number): number;
   setPaused(handle: number, isPaused: boolean): void;
   close(handle: number): void;
   /** Returns OpenSSL's reason or a negative errno value. */

@@ -4,6 +4,7 @@ import type { HeldConnection } from '#node/net/client-socket.ts';
 import type { ConnectionIdentity } from '#node/net/connection.ts';
 import type { ClientHandler } from '#node/shard/ports.ts';
 import { ASK, BYTES, CLOSE, DESTROY, FINISH, type Opened, PAUSE, RESUME } from './messages.ts';
+import { hasPeerClosed } from '#node/io/paths.ts';
 
 /**
  * After this many bytes, the command thread asks the I/O thread to confirm that the kernel has accepted them. Fewer
@@ -84,6 +85,11 @@ export class IoThreadConnection implements HeldConnection {
     this.#unconfirmed += end - start;
     this.#unconfirmedWrites++;
     if (this.#asked === 0 && this.#unconfirmed > ASK_BYTES) this.#ask();
+  }
+
+  /** The I/O thread's report of a close can arrive after another thread's later input. */
+  hasPeerClosed(): boolean {
+    return this.hasEnded || hasPeerClosed(this.fd);
   }
 
   get bufferedBytes(): number {

@@ -160,6 +160,7 @@ void socket_fail(Socket *socket, int error);
 size_t socket_send(Socket *socket, const uint8_t *bytes, size_t length);
 size_t socket_write(Socket *socket, const uint8_t *bytes, size_t length);
 void socket_finish(Socket *socket);
+bool descriptor_has_peer_closed(int fd);
 bool socket_has_peer_closed(const Socket *socket);
 void socket_run_handshakes(Io *io);
 

@@ -253,6 +253,13 @@ static napi_value has_peer_closed(napi_env env, napi_callback_info info) {
   return rejects(&call) ? NULL : number(env, socket == NULL || socket_has_peer_closed(socket));
 }
 
+static napi_value has_peer_closed_descriptor(napi_env env, napi_callback_info info) {
+  Call call;
+  begin(&call, env, info, 1);
+  int fd = int_at(&call, 0);
+  return rejects(&call) ? NULL : number(env, descriptor_has_peer_closed(fd));
+}
+
 static napi_value set_paused(napi_env env, napi_callback_info info) {
   Call call;
   Socket *socket = begin_on_socket(&call, env, info, 2);
@@ -414,6 +421,7 @@ static const struct {
     {"finish", finish},
     {"unsentBytes", unsent_bytes},
     {"hasPeerClosed", has_peer_closed},
+    {"hasPeerClosedDescriptor", has_peer_closed_descriptor},
     {"setPaused", set_paused},
     {"close", close_socket},
     {"failure", failure},

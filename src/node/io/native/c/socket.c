@@ -148,9 +148,13 @@ void socket_finish(Socket *socket) {
 }
 
 /* Asks the kernel, which knows of a close before the input that precedes it has been read. */
+bool descriptor_has_peer_closed(int fd) {
+  struct pollfd request = {.fd = fd, .events = POLLRDHUP};
+  return poll(&request, 1, 0) > 0;
+}
+
 bool socket_has_peer_closed(const Socket *socket) {
-  struct pollfd request = {.fd = socket->fd, .events = POLLRDHUP};
-  return socket->has_ended || socket->state != OPEN || poll(&request, 1, 0) > 0;
+  return socket->has_ended || socket->state != OPEN || descriptor_has_peer_closed(socket->fd);
 }
 
 /* Reads once and reports the result. Returns true if the kernel may have more. */
