@@ -96,6 +96,7 @@ export const NODE_MODULES: Record<string, Module> = {
       '#node/cluster',
       '#node/session/checks.ts',
       '#node/session/connection/client-memory.ts',
+      '#node/session/connection/memory-share.ts',
       '#node/shard/ports.ts',
       '#protocol/resp',
       '#protocol/slots',

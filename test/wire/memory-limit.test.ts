@@ -226,9 +226,8 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
     test(`x${scale} a transaction of 600,000 SETs is refused`, async () => {
       const sets = pipeline(600_000 * scale, (i) => ['SET', `queued:${i}`, 'value']);
       const { tail, closed } = await (await logIn()).exchange(transaction(sets));
-      // with little free memory the client is evicted before it reaches its own limit
-      expect(tail).toMatch(scale === 1 ? /transaction exceeds the query buffer limit/ : /QUEUED/);
-      expect(closed).toBe(true);
+      expect(tail).toMatch(/-EXECABORT /);
+      expect(closed).toBe(false);
       expect(await (await logIn()).call('EXISTS', 'queued:0')).toBe(':0');
     });
 
@@ -365,7 +364,7 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
   test('connections are refused before they exhaust the memory', async () => {
     const { client: port } = await portsOf('primary');
     let accepted = 0;
-    for (let refused = false; !refused && accepted < 2000; ) {
+    for (let refused = false; !refused && accepted < 10_000; ) {
       const batch = await Promise.all(times(50, async () => (await open(port)).ping()));
       refused = batch.some((reply) => !reply.startsWith('-NOAUTH'));
       if (!refused) accepted += batch.length;

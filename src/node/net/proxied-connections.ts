@@ -118,6 +118,7 @@ class ProxiedConnection implements UpstreamConnection {
   readonly isTunneled: boolean;
   readonly #client: HeldConnection;
   readonly #introduction: Uint8Array;
+  readonly #stats = { inputBytes: 0, outputBytes: 0 };
   /** Null until the other member is reached. */
   #upstream: Connection | null = null;
   readonly #events: UpstreamEvents;
@@ -140,6 +141,10 @@ class ProxiedConnection implements UpstreamConnection {
     this.#client = client;
     this.#introduction = introduction;
     this.#events = events;
+  }
+
+  get receivedBytes(): number {
+    return this.#stats.inputBytes;
   }
 
   get fixedBytes(): number {
@@ -179,7 +184,7 @@ class ProxiedConnection implements UpstreamConnection {
       tls: true,
       listener: '',
       closeTimeoutMs: CLOSE_TIMEOUT_MS,
-      stats: { inputBytes: 0, outputBytes: 0 },
+      stats: this.#stats,
     });
     this.#upstream = upstream;
     const handler: ClientHandler = {

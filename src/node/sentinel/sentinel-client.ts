@@ -3,10 +3,10 @@ import { Subscribed } from '#engine/pubsub/subscriptions.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { RequestDecoder } from '#protocol/resp/decoder.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
-import { type MemoryShare, type MemoryUser } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection, ClientHandler } from '#node/shard/ports.ts';
 import { answer, needsPrimary } from './requests.ts';
 import type { Sentinel } from './sentinel.ts';
+import type { MemoryShare, MemoryUser } from '#node/session/connection/memory-share.ts';
 
 /** The limits are low, because Sentinel requests and replies are short. */
 const LIMITS = { bulkBytes: 16 * 1024, argumentCount: 64, requestBytes: 64 * 1024 };
@@ -19,6 +19,7 @@ const MAX_UNREAD_BYTES = 1024 * 1024;
 
 export class SentinelClient implements ClientHandler, MemoryUser {
   readonly noEvict = false;
+  readonly holdup = 'anonymous';
   readonly subscribed = new Subscribed();
   readonly reply = new ReplyWriter();
   readonly connection: ClientConnection;

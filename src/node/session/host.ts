@@ -64,6 +64,8 @@ export type Refusal =
   | { readonly kind: 'park' };
 
 export interface SessionLimits extends Pick<CommandLimits, 'bulkBytes' | 'queryBufferBytes'> {
+  /** The two limits come from the memory budget, so a larger request gets an error and its connection stays open. */
+  readonly skipsLargeRequests?: boolean;
   /** The maximum size of an incomplete request before authentication. */
   readonly unauthenticatedQueryBufferBytes: number;
   /** A session stops reading when its pending and unsent replies exceed this many bytes (W9). */

@@ -149,7 +149,7 @@ test('a blocked client is read further, so that its disconnect is seen, unless c
   client.send('blpop', 'list', '0');
   client.send('echo', 'x'.repeat(2_000_000));
   expect(client.connection.paused).toBe(false);
-  host.serving.clientMemory.isTight = true;
+  host.serving.clientMemory.isInputTight = true;
   client.send('ping');
   expect(client.connection.paused).toBe(true);
 });

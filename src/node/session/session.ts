@@ -27,7 +27,6 @@ import { type AdmissionHost, admit, admitKnown } from './admission/client.ts';
 import type { ColdWait } from './admission/cold-keys.ts';
 import { mayWaitForElement } from './checks.ts';
 import { describeSession } from './connection/client-info.ts';
-import { type MemoryShare, type MemoryUser } from './connection/client-memory.ts';
 import { ClientState, type ClientStateHost } from './connection/client-state.ts';
 import { type ClientConnection, unsentMemory } from './connection/connection.ts';
 import { Input } from './connection/input.ts';
@@ -37,7 +36,8 @@ import type { ClientTracking } from './push/client-tracking.ts';
 import type { Monitors } from './push/monitors.ts';
 import type { Push } from './push/push-queue.ts';
 import type { Pushes } from './push/pushes.ts';
-import { endByError } from './admission/rejections.ts';
+import { endByError, refuse } from './admission/rejections.ts';
+import type { MemoryShare, MemoryUser, Holdup } from './connection/memory-share.ts';
 
 /** Everything that a session needs from its shard. */
 export type SessionHost = ClientStateHost &
@@ -68,6 +68,7 @@ const TIGHT_UNSENT_BYTES = 64 * 1024;
 
 /** After slow commands of this total duration, a pipeline continues in the next event-loop iteration. */
 const YIELD_MS = 50;
+const TRAFFIC_MASK = 2 ** 30 - 1;
 
 export class Session extends ClientState<SessionHost> implements SessionPort, MemoryUser {
   /** The duration of the slow commands that have run since this session last yielded. */
@@ -96,11 +97,15 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   /** The running commands did not arrive just now, but have waited in this session. */
   #isDelayed = false;
   #ended = false;
+  /** The bytes received and the reply bytes released, modulo 2^30. */
+  #trafficBytes = 0;
+  /** The value of `lastWrite` when the client last had no unsent replies. */
+  #answeredWrite = 0;
 
   constructor(connection: ClientConnection, host: SessionHost) {
     super(connection, host);
-    this.memory = host.clientMemory.open(this, connection.fixedBytes);
     this.input = new Input(connection, host.clientMemory);
+    this.memory = host.clientMemory.open(this, connection.fixedBytes);
     this.#decoder = this.input.decoder;
     this.authChanged();
   }
@@ -112,6 +117,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     if (this.#ended || this.closing) return;
     this.lastInputMs = this.host.turnMs;
     this.host.statistics.countInput(end - start);
+    this.#trafficBytes = (this.#trafficBytes + end - start) & TRAFFIC_MASK;
     this.#decoder.feed(bytes, start, end);
     if (!this.input.stopped) {
       this.#consume();
@@ -152,7 +158,9 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   release(batch: number): void {
     if (this.#ended) return;
     const { output } = this;
-    this.host.statistics.countOutput(output.release(batch, this.connection));
+    const releasedBytes = output.release(batch, this.connection);
+    this.host.statistics.countOutput(releasedBytes);
+    this.#trafficBytes = (this.#trafficBytes + releasedBytes) & TRAFFIC_MASK;
     this.memory.measure();
     if (this.closing && output.empty) {
       this.connection.close();
@@ -264,14 +272,33 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
 
   get bufferBytes(): number {
     const { output, pushes, tracking } = this;
-    const input = this.#decoder.memoryBytes + this.transaction.memoryBytes;
+
     const unsent = output.memoryBytes + unsentMemory(this.connection);
-    let bytes = input + unsent;
+    let bytes = this.inputBytes + this.transaction.watchBytes + unsent;
     if (pushes !== null) bytes += pushes.ownBytes;
     if (tracking !== null) bytes += tracking.prefixBytes;
-    if (this.#parkedArgs !== null) bytes += this.#parkedArgs.bytes.length;
+
     if (this.blockedEntry === null) return bytes;
     return bytes + this.blockedArgs.bytes.length * 2 + this.blockedArgs.count * HEAP_BYTES_PER_KEY;
+  }
+
+  get inputBytes(): number {
+    const parkedBytes = this.#parkedArgs === null ? 0 : this.#parkedArgs.bytes.length;
+    return this.#decoder.memoryBytes + this.transaction.bytes + parkedBytes;
+  }
+
+  get progressBytes(): number {
+    return this.#trafficBytes - this.connection.bufferedBytes;
+  }
+
+  get holdup(): Holdup {
+    if (this.authRequired) return 'anonymous';
+    const { input } = this;
+    if (this.connection.bufferedBytes > 0 || this.hasPending)
+      return this.lastWrite === this.#answeredWrite ? 'client' : 'writeReply';
+    return (input.stopped || input.awaitsMemory) && this.blockedEntry === null
+      ? 'member'
+      : 'client';
   }
 
   get unreadPushBytes(): number {
@@ -409,6 +436,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     const decoder = this.#decoder;
     this.#consuming = true;
     this.slowCommandMs = 0;
+    if (this.memory.countedBytes === 0 && output.empty) this.#answeredWrite = this.lastWrite;
     output.begin();
     this.#retryParked();
     // `connection.bufferedBytes` does not change during this loop.
@@ -432,7 +460,8 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
         endByError(this, host, decoder.error);
         break;
       }
-      admit(this, host, decoder.args);
+      if (decoded === 'skipped') refuse(this, host, null, decoder.skipError);
+      else admit(this, host, decoder.args);
     }
     this.#consuming = false;
     if (this.#lastHeld) this.endInput();
@@ -444,7 +473,11 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     if (output.bytesSoFar + this.connection.bufferedBytes > host.limits.maxUnreadBytes)
       this.cutOff();
     else host.awaitTurn(this);
-    this.memory.update();
+    if (host.clientMemory.isInputTight) decoder.trim(0);
+    else if (this.input.stopped) decoder.trim();
+    this.memory.measure();
+    if (!this.parked) this.input.admitRequest(this.memory, this.transaction.bytes);
+    if (this.memory.countedBytes > 0) this.memory.update();
   }
 
   #retryParked(): void {
@@ -499,6 +532,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     this.#parkedEntry = null;
     if (this.blocked) this.host.runner.waker.forget(this);
     this.host.logins.forget(this);
+    this.host.clientMemory.requests.finish(this.memory);
     this.host.ended(this);
   }
 }

@@ -28,6 +28,10 @@ class PackedArguments {
     this.#firsts.push(this.#bounds.length - 1);
   }
 
+  free(): void {
+    this.#bytes.clear();
+  }
+
   at(index: number): Arguments {
     const view = this.#view;
     const bounds = this.#bounds;
@@ -53,10 +57,6 @@ export class Transaction {
   #args: PackedArguments | null = null;
   /** Keyed by stored key name. */
   readonly #watched = new Map<string, WatchToken>();
-
-  get memoryBytes(): number {
-    return this.bytes + this.watchBytes;
-  }
 
   get watchCount(): number {
     return this.#watched.size;
@@ -96,11 +96,19 @@ export class Transaction {
       args.totalBytes + args.count * ARGUMENT_BYTES + keyBytesInEffects(entry, args, formatLevel);
   }
 
+  /** Frees the queue of a transaction that EXEC will refuse. */
+  abort(): void {
+    this.close();
+    this.open = true;
+    this.broken = true;
+  }
+
   /** Ends MULTI; watched keys stay. */
   close(): void {
     this.open = false;
     this.broken = false;
     this.entries.length = 0;
+    this.#args?.free();
     this.#args = null;
     this.bytes = 0;
   }

@@ -25,7 +25,7 @@ interface TickingMember
     | 'state'
     | 'hasCleanupWork'
   > {
-  readonly host: Pick<ServingView, 'blocked' | 'pendingReplies' | 'search'> & {
+  readonly host: Pick<ServingView, 'blocked' | 'clientMemory' | 'pendingReplies' | 'search'> & {
     readonly proxying: { readonly count: number };
   };
   readonly logRetentionBytes: number;
@@ -155,6 +155,7 @@ function timerDelayMs(member: TickingMember, nowMs: number): number {
     raft.leaderId === '' ||
     applier.appliedIndex !== raft.lastIndex ||
     host.pendingReplies > 0 ||
+    host.clientMemory.isContended ||
     host.search.isBusy ||
     gate.isLocked ||
     gate.pause.isOn(nowMs) ||

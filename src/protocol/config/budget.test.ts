@@ -21,6 +21,7 @@ test('a default member has the same limits with and without a cgroup', () => {
     valueBytes: 32 * MIB,
     keyBytes: 128 * 1024,
     requestBytes: 33 * MIB,
+    maxRequestBytes: 1024 * MIB,
     replyBytes: 48 * MIB,
     writeBytes: 40 * MIB,
     overshootBytes: 33 * MIB,

@@ -42,6 +42,8 @@ export interface MemoryBudget {
   readonly keyBytes: number;
   /** One request, or the queue of one transaction. */
   readonly requestBytes: number;
+  /** The size up to which a request may borrow unused memory. */
+  readonly maxRequestBytes: number;
   /** One reply, or the intermediate result of one command. */
   readonly replyBytes: number;
   /** The log record (effects) of one command, transaction or script. */
@@ -145,6 +147,7 @@ export function budgetOf(
     valueBytes,
     keyBytes: Math.floor(largest / 256),
     requestBytes,
+    maxRequestBytes: clientQueryBufferLimit,
     replyBytes: Math.min(GIB, Math.floor(largest * 1.5)),
     writeBytes: Math.min(GIB, Math.floor(largest * 1.25)),
     overshootBytes: derived + REQUEST_MARGIN_BYTES,

@@ -28,6 +28,8 @@ export interface DecoderLimits {
   readonly requestBytes: number;
   /** The limits come from the member's memory budget, so more memory would raise them. */
   readonly isBudget?: boolean;
+  /** A request that exceeds the budget is discarded as it arrives, and later requests are decoded. */
+  readonly skipsLarge?: boolean;
 }
 
 export const DEFAULT_DECODER_LIMITS: DecoderLimits = {
@@ -45,6 +47,8 @@ const ARGUMENT_BYTES = 16;
  * would double the buffer.
  */
 const TRAILING_BYTES = 64 * 1024;
+/** With more arguments to come, the buffer doubles. Fitting it to each one would take quadratic time. */
+const TRAILING_ARGUMENTS = 6;
 const UNAUTHENTICATED_ARGUMENTS = 10;
 const UNAUTHENTICATED_BULK_BYTES = 16384;
 
@@ -93,7 +97,7 @@ const OVERSIZED_BYTES = 1024 * 1024;
 /** No bulk length read yet. */
 const UNKNOWN = -1;
 
-export type Decoded = 'command' | 'more' | 'error';
+export type Decoded = 'command' | 'more' | 'error' | 'skipped';
 
 export class RequestDecoder {
   /** The command that `next()` found; valid until the next call. */
@@ -102,6 +106,11 @@ export class RequestDecoder {
   error = '';
   /** The error is that a request exceeded `requestBytes`. */
   isOverLimit = false;
+  /** After 'skipped', the error for the discarded request. */
+  skipError = '';
+  /** The current value of {@link DecoderLimits.requestBytes}. */
+  requestBytes = 0;
+  #isSkipping = false;
 
   /** The input being parsed is #source[#commandStart, #end), and it is parsed up to #at. */
   #source: Uint8Array = NONE;
@@ -134,6 +143,7 @@ export class RequestDecoder {
   /** @param authenticated false until the client may send large requests (Redis: authRequired). */
   setLimits(limits: DecoderLimits, authenticated: boolean): void {
     this.#limits = limits;
+    this.requestBytes = limits.requestBytes;
     this.#authenticated = authenticated;
     ahead.owner = null;
     const most = authenticated ? QUICK_ARGUMENTS : UNAUTHENTICATED_ARGUMENTS;
@@ -377,13 +387,24 @@ export class RequestDecoder {
       }
       const end = this.#at + this.#bulkLength;
       if (end + 2 > this.#end) return 'more';
-      this.args.push(this.#at, end);
+      if (!this.#isSkipping) this.args.push(this.#at, end);
       this.#at = end + 2;
       this.#bulkLength = UNKNOWN;
       this.#missing--;
     }
     this.#commandStart = this.#at;
-    return 'command';
+    if (!this.#isSkipping) return 'command';
+    this.#isSkipping = false;
+    return 'skipped';
+  }
+
+  /** Begins to discard the current request. Returns false if the connection must close instead. */
+  #skip(error: string): boolean {
+    if (this.#limits.skipsLarge !== true || this.#missing === 0) return false;
+    if (!this.#isSkipping) this.skipError = error;
+    this.#isSkipping = true;
+    this.args.reset(this.#source);
+    return true;
   }
 
   /** Reads `$length`. Returns 'command' on success. */
@@ -404,9 +425,9 @@ export class RequestDecoder {
         this.#limits.isBudget === true &&
         this.#authenticated &&
         length <= DEFAULT_DECODER_LIMITS.bulkBytes;
-      return this.#fail(
-        fitsRedis ? MEMORY_ERRORS.argument(bulkBytes) : PROTOCOL_ERRORS.invalidBulk,
-      );
+      if (!fitsRedis) return this.#fail(PROTOCOL_ERRORS.invalidBulk);
+      const error = MEMORY_ERRORS.argument(bulkBytes);
+      if (!this.#skip(error)) return this.#fail(error);
     }
     if (length > UNAUTHENTICATED_BULK_BYTES && !this.#authenticated) {
       return this.#fail(PROTOCOL_ERRORS.unauthenticatedBulk);
@@ -482,11 +503,24 @@ export class RequestDecoder {
     const announced = begun ? this.#at - this.#commandStart + this.#bulkLength : 0;
     const bytes =
       Math.max(this.heldBytes, announced) + (begun ? this.args.count * ARGUMENT_BYTES : 0);
-    this.isOverLimit = bytes > this.#limits.requestBytes;
+    this.isOverLimit = bytes > this.requestBytes && !this.#skip(PROTOCOL_ERRORS.requestTooBig);
     if (this.isOverLimit) return this.#fail(PROTOCOL_ERRORS.requestTooBig);
-    const wasteful = this.#own.length > OVERSIZED_BYTES && this.heldBytes < this.#own.length / 4;
-    if (wasteful || !this.#held) this.#keep();
+    if (this.#isSkipping) {
+      const count = Math.max(0, Math.min(this.#bulkLength, this.#end - this.#at));
+      this.#bulkLength -= count;
+      this.#at += count;
+      this.#commandStart = this.#at;
+    }
+    if (this.#held) this.trim();
+    else this.#keep();
     return 'more';
+  }
+
+  /** Frees most of a large buffer whose requests have been consumed. {@link args} becomes invalid. */
+  trim(keptBytes = OVERSIZED_BYTES): void {
+    if (this.#own.length <= keptBytes || this.heldBytes >= this.#own.length / 4) return;
+    if (this.#missing === 0) this.args.reset(NONE);
+    this.#keep();
   }
 
   /** Appends to the decoder's own buffer, which holds the unconsumed input. */
@@ -506,12 +540,13 @@ export class RequestDecoder {
     if (need > this.#own.length) {
       const trailing = this.#bulkLength > QUICK_BULK_BYTES ? TRAILING_BYTES : 0;
       const wanted = this.#at - start + Math.max(this.#bulkLength, 0) + 2 + trailing;
-      const { requestBytes } = this.#limits;
+      const { requestBytes } = this;
       // Only a pipeline that waits between two commands can exceed the limit of one request.
       const maxBytes =
         this.#missing === 0 && need > requestBytes ? Math.ceil(need * 1.5) : requestBytes;
       let capacity = Math.max(need, Math.min(this.#own.length * 2, maxBytes));
-      if (need <= wanted) capacity = Math.min(capacity, wanted);
+      if (need <= wanted && this.#missing <= TRAILING_ARGUMENTS)
+        capacity = Math.min(capacity, wanted);
       target = new Uint8Array(capacity);
       target.set(this.#own.subarray(start, this.#end));
       discardLarge(this.#own);

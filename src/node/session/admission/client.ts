@@ -36,6 +36,7 @@ import { checkCommand, checkForm, errorOfFault, errorOfShortage, findCommand } f
 
 /** A session whose command can be parked until the host lets it run. */
 interface Client extends ClientState {
+  readonly input: { readonly decoder: { readonly requestBytes: number } };
   park(entry: CommandEntry, args: Arguments): unknown;
   hold(entry: CommandEntry, args: Arguments): void;
   hasAbandoned(entry: CommandEntry, args: Arguments): boolean;
@@ -259,8 +260,11 @@ function queue<S extends Client>(
   const { transaction, output } = session;
   // A transaction that will be aborted does not store its commands.
   if (!transaction.broken) transaction.add(entry, args, host.formatLevel);
-  if (transaction.bytes > host.limits.queryBufferBytes) {
-    endByError(session, host, ERRORS.transactionTooBig);
+  if (transaction.bytes > session.input.decoder.requestBytes) {
+    transaction.abort();
+    if (host.limits.skipsLargeRequests === true)
+      refuse(session, host, entry, ERRORS.transactionTooBig);
+    else endByError(session, host, ERRORS.transactionTooBig);
     return;
   }
   const from = output.writer.length;

@@ -1,10 +1,11 @@
 /** The account of client memory, with real sessions. */
 import { expect, test } from 'vitest';
 import { request, type TestClient, TestHost } from '#node/session/testing/host.ts';
+import { Prng } from '#base/prng.ts';
 
 const KIB = 1024;
 
-/** Buffers may take 800 KiB, and 1,200 KiB before connections are closed at once. */
+/** Buffers may take 800 KiB, and grow by 250 KiB while no commands run. */
 function smallHost(): TestHost {
   const host = new TestHost();
   host.serving.budget = {
@@ -35,15 +36,21 @@ test('above the limit commands wait, and run when a client has read its replies'
   expect(host.serving.clientMemory.evictedCount).toBe(0);
 });
 
-test('after the grace period the largest client is closed, and counts until its socket is closed', () => {
+function pass(host: TestHost, durationMs: number, step?: () => void): void {
+  for (let left = durationMs; left > 0; left -= 10) {
+    step?.();
+    host.nowMs += 10;
+    host.turn();
+  }
+}
+
+test('after two seconds the largest stalled client is closed, and counts until its socket is closed', () => {
   const host = smallHost();
   const { clientMemory } = host.serving;
   const [small, large] = [slowReader(host, 400 * KIB), slowReader(host, 500 * KIB)];
-  clientMemory.enforce(0);
-  clientMemory.enforce(499);
+  pass(host, 2000);
   expect(large.connection.state).toBe('open');
-  clientMemory.enforce(500);
-  clientMemory.enforce(501);
+  pass(host, 20);
   expect([small.connection.state, large.connection.state]).toEqual(['open', 'destroyed']);
   expect([clientMemory.evictedCount, clientMemory.isOver]).toEqual([1, true]);
   large.session.closed();
@@ -52,14 +59,100 @@ test('after the grace period the largest client is closed, and counts until its 
   expect(clientMemory.usedBytes).toBe(0);
 });
 
-test('far above the limit clients are closed at once, those with NO-EVICT last', () => {
+test.each([
+  ['GET', 'destroyed'],
+  ['INCR', 'open'],
+])(
+  'a client that slowly reads the reply of %s and holds all others is %s after eight seconds',
+  (command, state) => {
+    const host = smallHost();
+    const client = host.connect();
+    client.send(command, 'k');
+    Object.assign(client.connection, { bufferedBytes: 3000 * KIB, memoryBytes: 3000 * KIB });
+    client.session.memory.update();
+    const read = () => (client.connection.bufferedBytes -= KIB);
+    pass(host, 7900, read);
+    expect(client.connection.state).toBe('open');
+    pass(host, 200, read);
+    expect(client.connection.state).toBe(state);
+  },
+);
+
+test('if buffers grow above the limit, clients are closed at once, those with NO-EVICT last', () => {
   const host = smallHost();
   const spared = host.connect();
   spared.send('CLIENT', 'NO-EVICT', 'ON');
   spared.connection.bufferedBytes = 700 * KIB;
   spared.session.memory.update();
-  const other = slowReader(host, 600 * KIB);
-  expect([spared.connection.state, other.connection.state]).toEqual(['open', 'destroyed']);
+  const others = [slowReader(host, 200 * KIB), slowReader(host, 300 * KIB)];
+  expect([spared, ...others].map(({ connection }) => connection.state)).toEqual([
+    'open',
+    'destroyed',
+    'destroyed',
+  ]);
+});
+
+const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
+
+test.each([5, 40, 300])(
+  `the large requests of %i clients all run in bounded memory (SEED=${SEED})`,
+  (count) => {
+    const random = new Prng(SEED);
+    const host = smallHost();
+    const { clientMemory } = host.serving;
+    const senders = Array.from({ length: count }, (_, at) => {
+      const set = request('SET', 'k', new Uint8Array(random.below(200 * KIB)));
+      const parts = at % 2 === 0 ? [set, set] : [request('MULTI'), set, set, request('EXEC')];
+      return {
+        client: host.connect(),
+        rest: new Uint8Array(Buffer.concat([...parts, request('INCR', 'done')])),
+      };
+    });
+    const quitter = host.connect();
+    quitter.raw(request('SET', 'k', new Uint8Array(700 * KIB)).subarray(0, -1));
+    let maxBytes = 0;
+    pass(host, 100_000, () => {
+      if (quitter.connection.state === 'destroyed') quitter.session.closed();
+      for (const sender of senders) {
+        if (sender.client.connection.paused || sender.rest.length === 0) continue;
+        sender.client.raw(sender.rest.subarray(0, 16 * KIB));
+        sender.rest = sender.rest.subarray(16 * KIB);
+        maxBytes = Math.max(maxBytes, clientMemory.usedBytes - clientMemory.fixedBytes);
+      }
+    });
+    expect(host.connect().send('INCR', 'done')).toBe(`:${count + 1}\r\n`);
+    expect(maxBytes).toBeLessThan(2000 * KIB);
+  },
+);
+
+test(`a request above the budget gets an error, and later ones run (SEED=${SEED})`, () => {
+  const random = new Prng(SEED);
+  const host = new TestHost();
+  host.limits = {
+    ...host.limits,
+    bulkBytes: 2000,
+    queryBufferBytes: 5000,
+    skipsLargeRequests: true,
+  };
+  const client = host.connect();
+  const value = '\r\nSET k 1\r\n'.repeat(100);
+  const input = new Uint8Array(
+    Buffer.concat([
+      request('SET', 'k', value.repeat(2), 'EX', 60),
+      request('RPUSH', 'k', ...Array(20).fill(value)),
+      request('MULTI'),
+      ...Array(6).fill(request('SET', 'k', value)),
+      request('EXEC'),
+      request('EXISTS', 'k'),
+    ]),
+  );
+  for (let round = 0; round < 50; round++) {
+    for (let at = 0; at < input.length; )
+      client.raw(input.subarray(at, (at += 1 + random.below(2 ** random.below(13)))));
+    expect(client.connection.take().replaceAll(/\+\w+\r\n/g, '')).toMatch(
+      /^-.*bulk length.*\r\n-.*request exceeds.*\r\n-.*transaction exceeds.*\r\n-EXECABORT.*\r\n:0\r\n$/,
+    );
+  }
 });
 
 const LARGE = 'x'.repeat(100 * KIB);

@@ -7,25 +7,32 @@
  * too. A new connection is refused if its fixed cost does not fit. The buffers of all connections have one common
  * limit, which is enforced in steps:
  *
- * 1. Above a quarter of the limit, a connection stops running commands once it has a little unsent output.
- * 2. Above the limit, no commands run, so that clients can read their replies.
- * 3. If that does not help within a grace period, the connections with the largest buffers are closed.
- * 4. If the buffers keep growing meanwhile, or exceed the limit by more than the largest allowed reply, those
- *    connections are closed at once.
+ * 1. If output takes a quarter of the limit, a connection stops running commands once it has a little unsent output.
+ * 2. Above half of the limit, large requests take turns (request-queue.ts). The current one does not count below.
+ * 3. Above the limit, no commands run until clients have read their replies. If input keeps growing, no new request
+ *    is read.
+ * 4. While any client waits for memory, the stalled connections with the largest buffers are closed (stalls.ts).
+ * 5. The largest are closed even if they make progress if the buffers keep growing or the process runs out of memory.
+ *    After step 3 has held all clients for 8 s, the same applies to connections that lose no reply of a write.
  *
  * Invariant: a connection is counted until its socket is closed, because the socket holds its unsent output.
  */
+
+import { MemoryShare, type MemoryUser, UNCOUNTED_BYTES } from './memory-share.ts';
+import { RequestQueue } from './request-queue.ts';
+import { Stalls } from './stalls.ts';
 
 const KIB = 1024;
 
 /** The fixed cost of a connection that states none. */
 export const SESSION_BYTES = 6 * KIB;
-/** Buffers up to this size are part of the fixed cost, so that ordinary commands do not change the account. */
-export const UNCOUNTED_BYTES = 2 * KIB;
-/** How long the buffers may stay above their limit. */
-const GRACE_MS = 500;
-/** There is no grace period for this long after an eviction, so that one client cannot stall the others repeatedly. */
-const STRICT_MS = 10_000;
+/** How long all clients wait while no buffer is freed. */
+const MAX_STANDSTILL_MS = 8000;
+/** A longer time between two checks is a pause of the member, in which no client could make progress. */
+const MAX_CHECK_MS = 25;
+const MIN_CHECK_MS = 5;
+/** The part of the limit up to which a slow request lets another one begin. */
+const ANOTHER_REQUEST_SHARE = 3 / 4;
 /** Eviction frees a little more than necessary. */
 const EVICTION_TARGET = 0.9;
 /** Fixed costs may take this multiple of the budget: they are idle memory, which no command copies. */
@@ -44,25 +51,12 @@ const MEASURED_GROWTH_BYTES = 4 * KIB * KIB;
 const REQUEST_COPIES = 4;
 /** The same for a reply or an intermediate result, with the garbage of growing its buffer. */
 const REPLY_COPIES = 2.5;
-/** How far input may grow the buffers beyond their limit while no commands run, as a part of that limit. */
+/** The part of the limit that a stalled pipeline leaves to other clients. */
 const INPUT_MARGIN = 1 / 8;
-/** The parts of the unused `maxmemory` that clients may borrow: in all, and for buffers. */
+/** How far the buffers may grow while no commands run, as a part of the budget. New requests get a quarter of it. */
+const GROWTH_MARGIN = 1 / 4;
+/** The part of the unused `maxmemory` that fixed costs may borrow. Buffers may borrow all of it. */
 const BORROWED_SHARE = 3 / 4;
-export const BORROWED_BUFFER_SHARE = 1 / 4;
-
-/** A connection, as the account sees it. */
-export interface MemoryUser {
-  /** The current size of its buffers. */
-  readonly bufferBytes: number;
-  /** Its unread pushes. It counts only a part of those that it shares, but they rank it in full for eviction. */
-  readonly unreadPushBytes?: number;
-  /** CLIENT NO-EVICT: it is closed only if closing all others is not enough. */
-  readonly noEvict: boolean;
-  /** Closes the socket at once. */
-  evict(): void;
-  /** Continues after {@link MemoryShare.waitIfOver}. */
-  resume(): void;
-}
 
 /** What the account depends on, in bytes. */
 export interface ClientMemoryLimits {
@@ -76,50 +70,6 @@ export interface ClientMemoryLimits {
   readonly sharedBytes: number;
 }
 
-/** One connection's entry in the account. */
-export class MemoryShare {
-  /** For {@link ClientMemory} only: the counted buffer bytes, and the position among the shares that have any. */
-  countedBytes = 0;
-  position = -1;
-  state: 'open' | 'evicted' | 'closed' = 'open';
-  readonly user: MemoryUser;
-  readonly fixedBytes: number;
-  readonly #account: ClientMemory;
-
-  constructor(account: ClientMemory, user: MemoryUser, fixedBytes: number) {
-    this.#account = account;
-    this.user = user;
-    this.fixedBytes = fixedBytes;
-  }
-
-  /** Counts the current buffers. Closes no connection, so it is safe in the middle of a command. */
-  measure(): void {
-    if (this.state !== 'open') return;
-    const { bufferBytes } = this.user;
-    const bytes = bufferBytes > UNCOUNTED_BYTES ? bufferBytes : 0;
-    if (bytes !== this.countedBytes) this.#account.count(this, bytes);
-  }
-
-  /** As {@link measure}, but may close any connection, including this one. */
-  update(): void {
-    this.measure();
-    if (this.#account.hasGrown) this.#account.measureAfterGrowth();
-    if (this.#account.isOver) this.#account.evictIfFull();
-  }
-
-  /** True if the connection must not run commands now. Its `resume` is called later. */
-  waitIfOver(): boolean {
-    if (!this.#account.isOver) return false;
-    if (this.state === 'open') this.#account.waiting.add(this);
-    return true;
-  }
-
-  /** The socket is closed. */
-  close(): void {
-    if (this.state !== 'closed') this.#account.close(this);
-  }
-}
-
 export class ClientMemory {
   /** Connections that were closed to free memory. */
   evictedCount = 0;
@@ -127,12 +77,20 @@ export class ClientMemory {
   freeBytes = Number.POSITIVE_INFINITY;
   /** Measures {@link freeBytes} between two ticks. It may collect garbage. Null if the shell does not measure. */
   measureFreeBytes: (() => number) | null = null;
-  /** Buffers take more than a quarter of their limit. */
+  /** The unused memory by which one request may exceed its guaranteed limit. */
+  spareRequestBytes = 0;
+  /** The conditions of steps 1, 2 and 3. */
   isTight = false;
-  /** Buffers take more than their limit. */
+  isInputTight = false;
   isOver = false;
+  readonly requests = new RequestQueue(this);
   /** Connections that stopped because of {@link isOver}, in that order. */
-  readonly waiting = new Set<MemoryShare>();
+  readonly #waiting = new Set<MemoryShare>();
+  readonly #all = new Set<MemoryShare>();
+  readonly #stalls = new Stalls();
+  /** No new request is read. */
+  #isInputFull = false;
+  #inputBytes = 0;
   readonly #limits: () => ClientMemoryLimits;
   readonly #counted: MemoryShare[] = [];
   #fixedBytes = 0;
@@ -143,13 +101,16 @@ export class ClientMemory {
   #grownBytes = 0;
   // As of the last refresh.
   #bufferLimitBytes = Number.POSITIVE_INFINITY;
-  #replyBytes = 0;
+  #marginBytes = 0;
+  /** Larger buffers endanger the process. */
+  #safeBytes = Number.POSITIVE_INFINITY;
   #borrowedBytes = 0;
   /** The size of the buffers when they last exceeded their limit. */
   #overAtBytes = 0;
-  /** Monotonic times. */
-  #overSinceMs = Number.POSITIVE_INFINITY;
-  #strictUntilMs = Number.NEGATIVE_INFINITY;
+  #checkedAtMs = 0;
+  /** How long step 3 has held all clients since the buffers had this size. */
+  #standstillMs = 0;
+  #standstillBytes = 0;
 
   constructor(limits: () => ClientMemoryLimits) {
     this.#limits = limits;
@@ -168,7 +129,7 @@ export class ClientMemory {
   get limitBytes(): number {
     const { clientBytes, unusedBytes } = this.#limits();
     if (clientBytes === Number.POSITIVE_INFINITY) return 0;
-    return Math.floor(clientBytes * (FIXED_SHARE + BUFFER_SHARE) + unusedBytes * BORROWED_SHARE);
+    return Math.floor(clientBytes * (FIXED_SHARE + BUFFER_SHARE) + unusedBytes);
   }
 
   /** The part of `maxmemory` that fixed costs occupy. Keys cannot use it until connections close. */
@@ -178,12 +139,27 @@ export class ClientMemory {
 
   /** No further buffer may be filled. */
   get isFull(): boolean {
-    return this.#bufferBytes > this.#ceilingBytes;
+    return this.isOver && this.#limitedBytes > this.#ceilingBytes;
   }
 
   /** {@link resumeWaiting} has work to do. */
   get mayResume(): boolean {
-    return this.waiting.size > 0 && !this.isOver;
+    return (this.#waiting.size > 0 && !this.isOver) || this.requests.mayResume;
+  }
+
+  /** {@link enforce} has work to do. */
+  get isContended(): boolean {
+    return this.isOver || this.#isInputFull || this.requests.waitingCount > 0;
+  }
+
+  /** The number of connections whose command or unfinished request waits for memory. */
+  get waitingCount(): number {
+    return this.#waiting.size + this.requests.waitingCount;
+  }
+
+  /** The size of the largest received request that can run in the free memory now. */
+  get affordableRequestBytes(): number {
+    return Math.max(MIN_BUFFER_BYTES, (this.freeBytes - MIN_BUFFER_BYTES) / (REQUEST_COPIES - 1));
   }
 
   /** The size of the largest reply that fits in the free memory now. */
@@ -207,87 +183,153 @@ export class ClientMemory {
 
   open(user: MemoryUser, fixedBytes = SESSION_BYTES): MemoryShare {
     this.#fixedBytes += fixedBytes;
-    return new MemoryShare(this, user, fixedBytes);
+    const share = new MemoryShare(this, user, fixedBytes);
+    this.#all.add(share);
+    if (this.#isInputFull) user.input?.setAwaitsMemory(true);
+    return share;
   }
 
   /** Reads the limits again. Call it at each tick. */
   refresh(): void {
     const { clientBytes, replyBytes, unusedBytes, sharedBytes } = this.#limits();
     const fixedBytes = this.#fixedBytes + sharedBytes;
-    const leftBytes =
-      clientBytes * (FIXED_SHARE + BUFFER_SHARE) + unusedBytes * BORROWED_SHARE - fixedBytes;
+    const leftBytes = clientBytes * (FIXED_SHARE + BUFFER_SHARE) + unusedBytes - fixedBytes;
     this.#bufferLimitBytes = Math.max(
       clientBytes * BUFFER_SHARE,
-      Math.min(leftBytes, clientBytes * MAX_BUFFER_SHARE + unusedBytes * BORROWED_BUFFER_SHARE),
+      Math.min(leftBytes, clientBytes * MAX_BUFFER_SHARE + unusedBytes),
     );
     this.#bufferLimitBytes = Math.min(this.#bufferLimitBytes, this.#affordableBytes(replyBytes));
-    this.#replyBytes = replyBytes;
+    this.#marginBytes = clientBytes * GROWTH_MARGIN;
+    this.#safeBytes = Math.max(
+      MIN_BUFFER_BYTES + replyBytes,
+      this.#limitedBytes + this.freeBytes - replyBytes / 2,
+    );
     this.#grownBytes = 0;
     this.#borrowedBytes = Math.max(0, fixedBytes - clientBytes * FIXED_SHARE);
     this.#evaluate();
   }
 
-  /** Closes connections if the buffers have been above their limit for too long. Call it between commands. */
+  /** Ends the waits that would last too long. Call it between commands, every few milliseconds. */
   enforce(nowMs: number): void {
-    if (!this.isOver) return;
+    const elapsedMs = Math.min(MAX_CHECK_MS, nowMs - this.#checkedAtMs);
+    if (elapsedMs < MIN_CHECK_MS) return;
+    this.#checkedAtMs = nowMs;
     this.refresh();
-    // a socket does not report every write that it completes
+    // A socket does not report every write that it completes.
     for (const share of this.#counted.slice()) share.measure();
-    if (!this.isOver) return;
-    this.#overSinceMs = Math.min(this.#overSinceMs, nowMs);
-    if (nowMs < this.#overSinceMs + GRACE_MS && nowMs >= this.#strictUntilMs) return;
-    this.#strictUntilMs = nowMs + STRICT_MS;
-    if (this.#bufferBytes - this.#evictedBytes > this.#bufferLimitBytes) this.#evictLargest();
+    const limitBytes = this.#bufferLimitBytes;
+    if (this.#isInputFull && this.#limitedBytes <= limitBytes) this.#setInputFull(false);
+    this.requests.tick(elapsedMs, this.#bufferBytes <= limitBytes * ANOTHER_REQUEST_SHARE);
+    this.#evictStalled(nowMs, elapsedMs);
+    if (!this.#holdsAll) return;
+    if (this.#standstillMs === 0 || this.#limitedBytes < this.#standstillBytes - KIB * KIB) {
+      this.#standstillBytes = this.#limitedBytes;
+      this.#standstillMs = 0;
+    }
+    this.#standstillMs += elapsedMs;
+    if (this.#standstillMs >= MAX_STANDSTILL_MS)
+      this.#evictLargest(this.#large.filter(({ user }) => user.holdup !== 'writeReply'));
   }
 
   /** Lets waiting connections continue for as long as memory is available. */
   resumeWaiting(): void {
-    if (this.waiting.size === 0) return;
-    for (const share of this.waiting) {
+    if (!this.mayResume) return;
+    this.requests.resume();
+    this.#evaluate();
+    for (const share of this.#waiting) {
       if (this.isOver) return;
-      this.waiting.delete(share);
+      this.#waiting.delete(share);
       share.user.resume();
     }
   }
 
   // For MemoryShare only.
 
-  get hasGrown(): boolean {
-    return this.#grownBytes >= MEASURED_GROWTH_BYTES;
-  }
-
-  measureAfterGrowth(): void {
-    if (this.measureFreeBytes === null) return;
-    this.freeBytes = this.measureFreeBytes();
-    this.refresh();
-  }
-
-  count(share: MemoryShare, bytes: number): void {
+  count(share: MemoryShare, bytes: number, inputBytes: number): void {
     if (bytes > share.countedBytes) this.#grownBytes += bytes - share.countedBytes;
     this.#bufferBytes += bytes - share.countedBytes;
+    this.#inputBytes += inputBytes - share.inputBytes;
     share.countedBytes = bytes;
+    share.inputBytes = inputBytes;
     if (bytes === 0) this.#unlist(share);
     else if (share.position < 0) share.position = this.#counted.push(share) - 1;
     this.#evaluate();
   }
 
-  evictIfFull(): void {
-    if (this.#bufferBytes - this.#evictedBytes > this.#ceilingBytes) this.#evictLargest();
+  checkGrowth(): void {
+    if (this.#grownBytes >= MEASURED_GROWTH_BYTES && this.measureFreeBytes !== null) {
+      this.freeBytes = this.measureFreeBytes();
+      this.refresh();
+    }
+    if (!this.isInputTight) return;
+    const limitedBytes = this.#limitedBytes;
+    const inputBytes = this.#inputBytes - (this.#bufferBytes - limitedBytes);
+    const excessBytes = Math.min(inputBytes, limitedBytes - this.#bufferLimitBytes);
+    if (!this.#isInputFull && excessBytes > this.#marginBytes / 4) this.#setInputFull(true);
+    if (limitedBytes - this.#evictedBytes > this.#ceilingBytes) this.#evictLargest(this.#counted);
+  }
+
+  waitIfOver(share: MemoryShare): boolean {
+    if (this.isOver && share.state === 'open') this.#waiting.add(share);
+    return this.isOver;
   }
 
   close(share: MemoryShare): void {
     if (share.state === 'evicted') this.#evictedBytes -= share.countedBytes;
     share.state = 'closed';
     this.#fixedBytes -= share.fixedBytes;
-    this.waiting.delete(share);
-    this.count(share, 0);
+    this.#all.delete(share);
+    this.#waiting.delete(share);
+    this.requests.finish(share);
+    this.count(share, 0, 0);
+  }
+
+  /** The buffers without the request that has the turn, which uses the reserve for the next command. */
+  get #limitedBytes(): number {
+    return this.#bufferBytes - (this.requests.current?.inputBytes ?? 0);
+  }
+
+  get #holdsAll(): boolean {
+    return this.isOver || this.#isInputFull;
+  }
+
+  /** The shares whose eviction would make a difference. */
+  get #large(): MemoryShare[] {
+    const minBytes = this.#bufferBytes / this.#counted.length / 2;
+    return this.#counted.filter(({ countedBytes }) => countedBytes >= minBytes);
   }
 
   /** Above this, connections are closed at once. */
   get #ceilingBytes(): number {
-    const limitBytes = this.#bufferLimitBytes;
-    const reachedBytes = Math.max(limitBytes, this.#overAtBytes);
-    return Math.min(reachedBytes + limitBytes * INPUT_MARGIN, limitBytes + this.#replyBytes);
+    const reachedBytes = Math.max(this.#bufferLimitBytes, this.#overAtBytes);
+    return Math.min(reachedBytes + this.#marginBytes, this.#safeBytes);
+  }
+
+  /** Requests that have begun continue, because only their end frees their memory. */
+  #setInputFull(isFull: boolean): void {
+    this.#isInputFull = isFull;
+    for (const share of this.#all) {
+      if (!this.requests.has(share))
+        share.user.input?.setAwaitsMemory(isFull && share.inputBytes <= UNCOUNTED_BYTES);
+    }
+    this.#evaluate();
+  }
+
+  #evictStalled(nowMs: number, elapsedMs: number): void {
+    const { current, waitingCount } = this.requests;
+    const stalled = this.#stalls.check(this.#counted, nowMs, elapsedMs);
+    const before = this.evictedCount;
+    if (this.#holdsAll) {
+      this.#evictLargest([...new Set(stalled).intersection(new Set(this.#large))]);
+    } else if (current !== null && waitingCount > 0 && stalled.includes(current)) {
+      this.#evictLargest(
+        stalled,
+        this.#bufferBytes - this.#bufferLimitBytes * ANOTHER_REQUEST_SHARE,
+      );
+    }
+    const wasAwaited = ({ state, user }: MemoryShare): boolean =>
+      state !== 'open' && user.holdup !== 'anonymous';
+    if (this.evictedCount > before && stalled.some(wasAwaited)) this.#stalls.evicted(nowMs);
   }
 
   /** What buffers may take according to {@link freeBytes}. */
@@ -307,6 +349,7 @@ export class ClientMemory {
 
   #unlist(share: MemoryShare): void {
     if (share.position < 0) return;
+    this.#stalls.forget(share);
     const counted = this.#counted;
     const last = counted[counted.length - 1];
     last.position = share.position;
@@ -316,22 +359,29 @@ export class ClientMemory {
   }
 
   #evaluate(): void {
-    this.isTight = this.#bufferBytes * 4 > this.#bufferLimitBytes;
-    if (!this.isOver) this.#overAtBytes = this.#bufferBytes;
-    this.isOver = this.#bufferBytes > this.#bufferLimitBytes;
-    if (!this.isOver) this.#overSinceMs = Number.POSITIVE_INFINITY;
+    const limitBytes = this.#bufferLimitBytes;
+    const limitedBytes = this.#limitedBytes;
+    this.isTight = (this.#bufferBytes - this.#inputBytes) * 4 > limitBytes;
+    this.isInputTight = this.#bufferBytes * 2 > limitBytes;
+    if (!this.isOver) this.#overAtBytes = limitedBytes;
+    // With little output, running commands is the only way to free memory.
+    this.isOver = this.isTight && limitedBytes > limitBytes;
+    if (!this.#holdsAll) this.#standstillMs = 0;
   }
 
-  #evictLargest(): void {
+  #evictLargest(
+    shares: readonly MemoryShare[],
+    excessBytes = this.#limitedBytes - this.#bufferLimitBytes * EVICTION_TARGET,
+  ): void {
     const sizeOf = ({ countedBytes, user }: MemoryShare): number =>
       countedBytes + (user.unreadPushBytes ?? 0);
-    const candidates = this.#counted.toSorted(
-      (a, b) => Number(a.user.noEvict) - Number(b.user.noEvict) || sizeOf(b) - sizeOf(a),
-    );
-    for (const share of candidates) {
-      const keptBytes = this.#bufferBytes - this.#evictedBytes;
-      if (keptBytes <= this.#bufferLimitBytes * EVICTION_TARGET) return;
+    const rankOf = ({ user }: MemoryShare): number =>
+      2 * Number(user.noEvict) + Number(user.holdup === 'writeReply');
+    let leftBytes = excessBytes - this.#evictedBytes;
+    for (const share of shares.toSorted((a, b) => rankOf(a) - rankOf(b) || sizeOf(b) - sizeOf(a))) {
+      if (leftBytes <= 0) return;
       if (share.state !== 'open') continue;
+      leftBytes -= share.countedBytes;
       share.state = 'evicted';
       this.#evictedBytes += share.countedBytes;
       this.evictedCount++;

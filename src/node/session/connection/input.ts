@@ -6,25 +6,35 @@ import { DEFAULT_DECODER_LIMITS, RequestDecoder } from '#protocol/resp/decoder.t
 import type { SessionLimits } from '#node/session/host.ts';
 import type { ClientMemory } from './client-memory.ts';
 import type { ClientConnection } from './connection.ts';
+import type { MemoryShare } from './memory-share.ts';
+import { SMALL_REQUEST_BYTES } from './request-queue.ts';
 
 /** A waiting connection may always buffer this much before its socket is paused. */
 const MIN_READ_AHEAD_BYTES = 64 * 1024;
 
-type InputMemory = Pick<ClientMemory, 'isTight' | 'mayGrowBy'>;
+type InputMemory = Pick<
+  ClientMemory,
+  'isInputTight' | 'mayGrowBy' | 'requests' | 'spareRequestBytes'
+>;
 
 export class Input {
   readonly decoder = new RequestDecoder();
   /** No requests are consumed. */
   stopped = false;
   readonly #connection: ClientConnection;
-  /** The socket is paused. */
+  /** The socket is paused because no requests are consumed. */
   paused = false;
+  /** The account of client memory has paused the socket. Input that arrives anyway is consumed. */
+  awaitsMemory = false;
+  /** The size of the large request that is being received; 0 for none. */
+  #unfinishedBytes = 0;
   /** The client has stalled at the paused socket, so the input may use free client memory until a command runs. */
   borrowsMemory = false;
 
   readonly #memory: InputMemory;
   /** The most that a waiting connection buffers while client memory is plentiful. */
   #readAheadBytes = 0;
+  #requestBytes = 0;
 
   constructor(connection: ClientConnection, memory: InputMemory) {
     this.#connection = connection;
@@ -45,7 +55,7 @@ export class Input {
    * before it, and some clients write a whole pipeline before they read a reply.
    */
   wait(): void {
-    const maxBytes = this.#memory.isTight ? 0 : this.#readAheadBytes;
+    const maxBytes = this.#memory.isInputTight ? 0 : this.#readAheadBytes;
     if (this.decoder.heldBytes > Math.max(maxBytes, MIN_READ_AHEAD_BYTES) && !this.#mayBorrow) {
       this.stop();
       return;
@@ -68,16 +78,41 @@ export class Input {
   resumeReading(): void {
     if (!this.paused) return;
     this.paused = false;
-    this.#connection.resume();
+    if (!this.awaitsMemory) this.#connection.resume();
+  }
+
+  setAwaitsMemory(awaits: boolean): void {
+    if (awaits === this.awaitsMemory) return;
+    this.awaitsMemory = awaits;
+    if (awaits) this.#connection.pause();
+    else if (!this.paused) this.#connection.resume();
+  }
+
+  /**
+   * Makes a large request take its turn. Call it after consuming input, unless a command is parked.
+   * @param queuedBytes the size of the open transaction.
+   */
+  admitRequest(share: MemoryShare, queuedBytes: number): void {
+    const bytes = this.decoder.heldBytes + queuedBytes;
+    const { requests } = this.#memory;
+    if (bytes < this.#unfinishedBytes) requests.finish(share);
+    this.#unfinishedBytes = bytes > SMALL_REQUEST_BYTES ? bytes : 0;
+    const isRefused = this.#unfinishedBytes > 0 && !this.stopped && !requests.admit(share, bytes);
+    if (this.#readAheadBytes === 0) return;
+    this.decoder.requestBytes = isRefused
+      ? SMALL_REQUEST_BYTES
+      : this.#requestBytes + this.#memory.spareRequestBytes;
   }
 
   /** @param open the client may send large requests */
   setLimits(limits: SessionLimits, open: boolean): void {
     const requestBytes = open ? limits.queryBufferBytes : limits.unauthenticatedQueryBufferBytes;
     const { bulkBytes } = limits;
+    const skipsLarge = open && limits.skipsLargeRequests === true;
+    this.#requestBytes = requestBytes;
     this.#readAheadBytes = open ? requestBytes / 2 : 0;
     this.decoder.setLimits(
-      { ...DEFAULT_DECODER_LIMITS, bulkBytes, requestBytes, isBudget: true },
+      { ...DEFAULT_DECODER_LIMITS, bulkBytes, requestBytes, isBudget: true, skipsLarge },
       open,
     );
   }

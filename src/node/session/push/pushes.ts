@@ -13,13 +13,13 @@
  */
 import type { Clock } from '#base/clock.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
-import { type ClientMemory, UNCOUNTED_BYTES } from '#node/session/connection/client-memory.ts';
-import type { MemoryShare } from '#node/session/connection/client-memory.ts';
+import { type ClientMemory } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection } from '#node/session/connection/connection.ts';
 import type { Output } from '#node/session/connection/output.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 import type { CommandStatistics } from '#node/session/statistics.ts';
 import { Push, type PushLimits, PUSH_OBJECT_BYTES, PushQueue } from './push-queue.ts';
+import { UNCOUNTED_BYTES, type MemoryShare } from '#node/session/connection/memory-share.ts';
 
 /** A connection that receives pushes. */
 export interface PushTarget {

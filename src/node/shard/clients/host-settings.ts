@@ -1,8 +1,5 @@
 /** Applies the current parameters and memory limits to the client-serving side of a member. */
-import {
-  type ClientMemoryLimits,
-  BORROWED_BUFFER_SHARE,
-} from '#node/session/connection/client-memory.ts';
+import { type ClientMemoryLimits } from '#node/session/connection/client-memory.ts';
 import { MAX_BUFFER_BYTES, withUnusedMemory } from '#engine/commands/memory-limits.ts';
 import { commandLimitsOf, memberBudget } from '#node/shard/configure.ts';
 import { evictionRules } from '#node/shard/eviction.ts';
@@ -29,6 +26,10 @@ type SettingsHost = Pick<
 const MIB = 1024 * 1024;
 /** Copies of a published message that exist while it is sent to the other members of a shard. */
 const RELAY_COPIES = 8;
+/** The part of the unused `maxmemory` that one reply may borrow. */
+const BORROWED_REPLY_SHARE = 3 / 4;
+/** The same for a request, which is also stored, logged and replicated. */
+const BORROWED_REQUEST_SHARE = 1 / 5;
 
 export function applySettings(
   host: SettingsHost,
@@ -53,6 +54,8 @@ export function applySettings(
     ...host.limits,
     pushes: { hardBytes, softBytes, softMs: softSeconds * 1000 },
     ...commandLimitsOf(budget),
+    skipsLargeRequests:
+      budget.requestBytes < budget.maxRequestBytes && budget.valueBytes < settings.maxStringBytes,
     maxUnreadBytes: settings.replyLimit.hardBytes || Number.POSITIVE_INFINITY,
   };
   clientTimeouts.limit = settings.replyLimit;
@@ -68,13 +71,17 @@ export function updateMemoryLimits(host: SettingsHost): void {
     host.settings.residentLimitBytes - clientMemory.borrowedBytes,
   );
   const { keyspace } = host;
-  const borrowedBytes = Math.floor(keyspace.unusedBytes * BORROWED_BUFFER_SHARE);
+  const borrowedBytes = Math.floor(keyspace.unusedBytes * BORROWED_REPLY_SHARE);
   replies.maxBytes = Math.min(
     budget.replyBytes + borrowedBytes,
     clientMemory.affordableReplyBytes,
     MAX_BUFFER_BYTES,
   );
   keyspace.maxUndoBytes = Math.floor(withUnusedMemory(budget.writeBytes, keyspace) / 2);
+  clientMemory.spareRequestBytes = Math.min(
+    Math.floor(keyspace.unusedBytes * BORROWED_REQUEST_SHARE),
+    budget.maxRequestBytes - budget.requestBytes,
+  );
   const replyBytes = Math.min(budget.replyBytes, replies.maxBytes);
   if (replyBytes !== host.limits.replyBytes) host.limits = { ...host.limits, replyBytes };
   relays.maxBytes = Math.min(

@@ -8,7 +8,7 @@
  */
 import type { CommandEntry } from '#engine/commands/command-index.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { type MemoryShare, SESSION_BYTES } from '#node/session/connection/client-memory.ts';
+import { SESSION_BYTES } from '#node/session/connection/client-memory.ts';
 import { unsentMemory } from '#node/session/connection/connection.ts';
 import { continueAs, profileOf } from '#node/session/connection/profile.ts';
 import type { Refusal } from '#node/session/host.ts';
@@ -23,6 +23,7 @@ import type {
 } from '#node/shard/ports.ts';
 import { PARK } from '#node/shard/slots/routes.ts';
 import type { ServingView } from './serving-view.ts';
+import type { MemoryShare, Holdup } from '#node/session/connection/memory-share.ts';
 
 type ProxyMember = Pick<MemberState, 'raft' | 'state'>;
 type ProxyHost = SessionHost & Pick<ServingView, 'clock' | 'electing' | 'freshReplica' | 'serve'>;
@@ -223,6 +224,13 @@ export class Proxying implements ForwardedClients {
       {
         get bufferBytes(): number {
           return client === null ? 0 : unsentMemory(client) + upstream.memoryBytes;
+        },
+        get progressBytes(): number {
+          return upstream.receivedBytes - (client?.bufferedBytes ?? 0);
+        },
+        // This member does not parse the replies, so any of them may be that of a write.
+        get holdup(): Holdup {
+          return client !== null && client.bufferedBytes > 0 ? 'writeReply' : 'member';
         },
         noEvict: false,
         evict: () => upstream.close(),

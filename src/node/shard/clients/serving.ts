@@ -395,7 +395,7 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     }
     this.#clocksRead = false;
     this.#updateOverload();
-    if (this.clientMemory.isOver) this.clientMemory.enforce(this.clock.monotonicMs());
+    if (this.clientMemory.isContended) this.clientMemory.enforce(this.clock.monotonicMs());
     if (this.clientMemory.mayResume) this.#ports.wake();
   }
 
