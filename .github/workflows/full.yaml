@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [quick, simulation, mutants, operator-simulation, conformance, shards, tiering, crashes, chaos, memory, clients, portable-clients, portable-crashes, unit-8, unit-16, unit-32, spills-engine, spills-conformance, aws, first-run, installation, programs]
+        part: [quick, simulation, mutants, operator-simulation, conformance, shards, tiering, crashes, chaos, memory, limits, clients, portable-clients, portable-crashes, unit-8, unit-16, unit-32, spills-engine, spills-conformance, aws, first-run, installation, programs]
     uses: ./.github/workflows/system-part.yaml
     with: {level: full, parts: '${{ matrix.part }}'}
 

@@ -94,7 +94,10 @@ function onPortablePath(name: string, ...folders: string[]): Part {
     'MANY_SHARDS=5',
     'TIERING_FULL=0',
   ];
-  const commands = [[...environment, ...npmRun('test:only', ...folders)]];
+  // The limit loads expect the native path's cost of a connection.
+  const commands = [
+    [...environment, ...npmRun('test:only', ...folders, '--exclude=**/limit-loads.test.ts')],
+  ];
   return { ...system(`portable-${name}`), commands };
 }
 
@@ -163,6 +166,7 @@ export function fullRun(seed: number): Level {
       system('crashes', ...testsIn('test/crash', 'test/released')),
       system('chaos', ...testsIn('test/chaos')),
       system('memory', ...filesIn('wire', 'memory-shifts')),
+      system('limits', ...filesIn('wire', 'limit-loads')),
       system('clients', ...testsIn('test/wire', 'test/allocations')),
       onPortablePath('clients', 'src/node/net', 'test/wire'),
       onPortablePath('crashes', 'test/crash'),

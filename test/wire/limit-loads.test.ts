@@ -1,0 +1,111 @@
+/**
+ * Runs generated loads at half, twice and ten times each limit on a default shard in memory cgroups. Each load goes to
+ * one of the shards below. SEED repeats a run, and LIMIT_ROWS selects the loads whose first row matches a pattern.
+ */
+import { readFileSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
+import { Prng } from '#base/prng.ts';
+import { LOADS, MIB, ROWS_WITHOUT_LOAD } from './limit-loads/loads.ts';
+import { fill, planRound, runRound } from './limit-loads/round.ts';
+import { startShard } from './limit-loads/shard.ts';
+import { tryCgroups } from './memory-cgroups.ts';
+
+const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
+const ROUND_TIMEOUT_MS = 120_000;
+const SHARDS = [
+  ['an empty shard', 0, {}],
+  ['a half-full shard', 96, {}],
+  ['a full shard', 170, {}],
+  ['a tiered shard', 300, { dataTiering: { capacity: '1Gi' } }],
+] as const;
+
+const random = new Prng(SEED);
+const rounds = LOADS.flatMap((load) =>
+  [0.5, 2, 10].map((scale) => ({
+    load,
+    plan: planRound(random, load, scale),
+    shard: SHARDS[random.below(SHARDS.length)][0],
+  })),
+).filter(({ load }) => new RegExp(process.env['LIMIT_ROWS'] ?? '').test(load.rows[0]));
+const cgroups = tryCgroups();
+cgroups?.remove();
+
+test('each limit on memory, scripts and connections has a load', () => {
+  const rows = readFileSync('docs/reference/limits.md', 'utf8')
+    .split(/^#+ /m)
+    .filter((section) =>
+      /^(The memory budget|Scripts and functions|Connections and time)/.test(section),
+    )
+    .flatMap((section) => section.match(/(?<=^\| ).*/gm)?.slice(1) ?? []);
+  const known = [...LOADS.flatMap((load) => load.rows), ...ROWS_WITHOUT_LOAD];
+  expect(rows.filter((row) => !known.some((start) => row.startsWith(start)))).toEqual([]);
+  expect(known.filter((start) => !rows.some((row) => row.startsWith(start)))).toEqual([]);
+});
+
+describe.skipIf(cgroups === null)(`SEED=${SEED}`, { timeout: 1_500_000 }, () => {
+  test.for(SHARDS)('%s keeps the rules for limits', async ([name, fillMib, spec]) => {
+    const parameters = { 'maxmemory-policy': 'volatile-lru' };
+    const shard = await startShard({
+      ...spec,
+      parameters,
+      tlsEnabled: (SEED + name.length) % 2 === 0,
+    });
+    const failures: string[] = [];
+    for (const { load, plan } of rounds.filter((round) => round.shard === name)) {
+      await fill(shard, fillMib * MIB);
+      const title = `${name}, ${load.rows[0]}: ${Object.values(plan).join(' ')}`;
+      const startedMs = Date.now();
+      // A client that still waits then counts as closed (L4).
+      const deadline = setTimeout(shard.closeClients, ROUND_TIMEOUT_MS);
+      const summary = await runRound(shard, load, plan).catch(
+        async (error: Error & { actual?: unknown }) => {
+          failures.push(`${title}: ${error.message} ${JSON.stringify(error.actual)}`);
+          shard.closeClients();
+          await shard.cluster.ready();
+          await (await (await shard.connectorTo('primary'))()).call('FLUSHDB');
+          return 'FAILED';
+        },
+      );
+      clearTimeout(deadline);
+      console.log(
+        `${title}: ${summary}; ${Date.now() - startedMs} ms, ${shard.takePeaksMib().join('/')} MiB`,
+      );
+      if (shard.restarts().some(Boolean)) break;
+    }
+    expect({ failures, restarts: shard.restarts() }).toEqual({ failures: [], restarts: [0, 0, 0] });
+  });
+
+  test('a half-full member holds 5,000 idle TLS connections', async () => {
+    const shard = await startShard({});
+    await fill(shard, 96 * MIB);
+    const open = await shard.connectorTo('primary');
+    for (let count = 0; count < 5000; count += 100) {
+      const replies = await Promise.all(
+        Array.from({ length: 100 }, async () => (await open()).call('SET', 'k', 1)),
+      );
+      expect(new Set(replies)).toEqual(new Set(['+OK']));
+    }
+    console.log(`5,000 connections: ${shard.takePeaksMib().join('/')} MiB`);
+  });
+
+  test('2,000 TLS clients reconnect together through the replica after a failover', async () => {
+    const shard = await startShard({});
+    const burst = async () => {
+      const open = await shard.connectorTo('replica');
+      // One process can need more than the handshake timeout for 2,000 parallel handshakes, so it runs 250.
+      const connectors = Array.from({ length: 250 }, () => Array.fromAsync({ length: 8 }, open));
+      const clients = (await Promise.all(connectors)).flat();
+      return await Promise.all(clients.map((client) => client.call('INCR', 'served')));
+    };
+    await burst();
+    const primary = (await shard.cluster.primaryOf('0001')) ?? '';
+    shard.cluster.kill(primary, 'SIGKILL');
+    await expect.poll(() => shard.cluster.restartsOf(primary), { timeout: 60_000 }).toBe(1);
+    await shard.cluster.ready();
+    const startedMs = Date.now();
+    expect(new Set(await burst())).toEqual(
+      new Set(Array.from({ length: 2000 }, (_, at) => `:${2001 + at}`)),
+    );
+    console.log(`2,000 clients were served in ${Date.now() - startedMs} ms`);
+  });
+});
