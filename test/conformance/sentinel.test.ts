@@ -12,6 +12,7 @@ import {
   startSentinel,
 } from './redis-server.ts';
 import { bulkContent, parseReply, type ReplyValue } from './reply-parser.ts';
+import { Waits } from '#node/session/connection/waits.ts';
 
 let primary: RedisServer;
 let oracle: RedisServer;
@@ -55,12 +56,15 @@ beforeAll(async () => {
     clock: { monotonicMs: () => performance.now(), wallMs: () => Date.now() },
     primaryWaitMs: 1000,
     maxSubscriptionBytes: 1_000_000,
-    clientMemory: new ClientMemory(() => ({
-      clientBytes: Infinity,
-      replyBytes: 0,
-      unusedBytes: 0,
-      sharedBytes: 0,
-    })),
+    clientMemory: new ClientMemory(
+      () => ({
+        clientBytes: Infinity,
+        replyBytes: 0,
+        unusedBytes: 0,
+        sharedBytes: 0,
+      }),
+      new Waits(() => undefined),
+    ),
     descriptor: () => descriptor,
     primary: () => memberId,
   });

@@ -74,6 +74,11 @@ export const METRICS = {
     type: 'counter',
     help: 'Client connections closed because all clients together exceeded their memory limit.',
   },
+  waitingClients: {
+    type: 'gauge',
+    label: 'reason',
+    help: 'Client connections whose next command cannot start yet, by what it waits for.',
+  },
   clientMemoryBytes: {
     type: 'gauge',
     help: 'Memory used by client connections, their buffers, subscriptions and tracked keys.',

@@ -32,6 +32,7 @@ const SAMPLE: MetricsSample = {
   connectionsTotal: 9,
   rejectedConnectionsTotal: 0,
   evictedClientsTotal: 0,
+  waitingClients: { memory: 0 },
   clientMemoryBytes: 0,
   clientMemoryLimitBytes: 0,
   logFirstIndex: 1,

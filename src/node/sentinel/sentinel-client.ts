@@ -18,6 +18,7 @@ const REQUESTS_AT_ONCE = 32;
 const MAX_UNREAD_BYTES = 1024 * 1024;
 
 export class SentinelClient implements ClientHandler, MemoryUser {
+  waitQueue: MemoryUser['waitQueue'] = null;
   readonly noEvict = false;
   readonly holdup = 'anonymous';
   readonly subscribed = new Subscribed();

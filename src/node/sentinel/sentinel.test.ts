@@ -8,6 +8,7 @@ import type { MemberDescriptor, ShardDescriptor } from '#protocol/slots/descript
 import { ClientMemory } from '#node/session/connection/client-memory.ts';
 import type { ClientConnection } from '#node/shard/ports.ts';
 import { Sentinel } from './sentinel.ts';
+import { Waits } from '#node/session/connection/waits.ts';
 
 const PATIENCE_MS = 800;
 const [A, B, LOG] = ['a', 'b', 'c'].map((letter) => letter.repeat(16));
@@ -66,12 +67,15 @@ class Shard {
     clock: { monotonicMs: () => this.nowMs, wallMs: () => 0 },
     primaryWaitMs: PATIENCE_MS,
     maxSubscriptionBytes: 2000,
-    clientMemory: new ClientMemory(() => ({
-      clientBytes: Infinity,
-      replyBytes: 0,
-      unusedBytes: 0,
-      sharedBytes: 0,
-    })),
+    clientMemory: new ClientMemory(
+      () => ({
+        clientBytes: Infinity,
+        replyBytes: 0,
+        unusedBytes: 0,
+        sharedBytes: 0,
+      }),
+      new Waits(() => undefined),
+    ),
     descriptor: () => this.descriptor,
     primary: () => this.primary,
   });

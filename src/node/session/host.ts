@@ -27,6 +27,7 @@ import type { ClientMemory } from './connection/client-memory.ts';
 import type { Logins } from './connection/logins.ts';
 import type { PushLimits } from './push/push-queue.ts';
 import type { CommandStatistics } from './statistics.ts';
+import type { Waits } from './connection/waits.ts';
 
 /** The platform functions that scripts need. */
 export interface LuaParts {
@@ -127,6 +128,7 @@ export interface ShardState {
   readonly statistics: CommandStatistics;
   readonly aclLog: AclLog;
   readonly logins: Logins;
+  readonly waits: Waits;
   readonly search: SearchService;
   /** Replaced as a whole when a SETTINGS entry is applied; then `Session.usersChanged` of every session is called. */
   readonly users: UserTable;
@@ -207,8 +209,6 @@ export interface Scheduler<S> {
    * the deadline, or ends the command with `runner.waker.unblock`. The waker itself handles key changes.
    */
   awaitWake(session: S, command: BlockedCommand): void;
-  /** Schedules the session's `resume` for the end of CLIENT PAUSE. Until then, the session counts as blocked. */
-  awaitUnpause(session: S): void;
   /** Cancels {@link awaitWake}. */
   awaitNoWake(session: S): void;
   /** Schedules the session's `resume` for a later iteration, after the session had stopped at its own limit. */

@@ -39,7 +39,7 @@ export interface RunnerHost
   extends UnitHost,
     WakerHost,
     ScriptHost,
-    Pick<ShardState, 'replies'>,
+    Pick<ShardState, 'replies' | 'waits'>,
     Pick<Scheduler<Session>, 'resumeLater' | 'servesWaiting'>,
     Pick<UnitBoundaries, 'scriptPaused'> {
   readonly monitors: Monitors;

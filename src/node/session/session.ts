@@ -43,7 +43,7 @@ import type { MemoryShare, MemoryUser, Holdup } from './connection/memory-share.
 export type SessionHost = ClientStateHost &
   AdmissionHost<Session> &
   Pick<ShardState, 'clientMemory' | 'overloaded' | 'turnMs'> &
-  Pick<Scheduler<Session>, 'awaitTurn' | 'awaitUnpause' | 'ended' | 'resumeLater'> & {
+  Pick<Scheduler<Session>, 'awaitTurn' | 'ended' | 'resumeLater'> & {
     readonly runner: {
       readonly waker: { forget(session: Session): void };
       timeMicros(): number;
@@ -81,6 +81,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   pendingAt = -1;
   /** This session's share of the host's total of pending reply bytes. */
   countedBytes = 0;
+  waitQueue: MemoryUser['waitQueue'] = null;
   /** See `ColdKeys`. */
   coldWait: ColdWait | null = null;
   readonly input: Input;
@@ -358,7 +359,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     this.park(entry, args);
     this.held = true;
     this.input.wait();
-    this.host.awaitUnpause(this);
+    this.host.waits.add(this, 'pause');
   }
 
   timeMicros(): number {
@@ -491,6 +492,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
       if (this.closing) return;
     }
     admitKnown(this, this.host, entry, args);
+    if (!this.input.stopped) this.host.waits.delete(this);
   }
 
   /** The host has not resumed the parked command yet. */
@@ -531,7 +533,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     this.#parkedArgs = null;
     this.#parkedEntry = null;
     if (this.blocked) this.host.runner.waker.forget(this);
-    this.host.logins.forget(this);
+    this.host.waits.delete(this);
     this.host.clientMemory.requests.finish(this.memory);
     this.host.ended(this);
   }

@@ -541,7 +541,7 @@ export class Member implements MemberState {
         const { ranges } = this.ownership;
         const shardTimeMs = this.slotMigration.ledger.apply(payload);
         this.slotMigration.migrations.active = true;
-        this.#clients.migrationWaiters.resumeAll();
+        this.#clients.waits.release('migration');
         if (ranges !== this.ownership.ranges) this.#clients.migrationWaiters.slotsLeft();
         return shardTimeMs;
       },

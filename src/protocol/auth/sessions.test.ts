@@ -26,7 +26,10 @@ function member(verifyMs = 0) {
   };
   const events: AuditEvent[] = [];
   const audit = { record: (event: AuditEvent) => events.push(event) };
-  const logins = new Logins({ clock: host.clock, tokens, audit, wake: () => undefined });
+  const logins = new Logins(
+    { clock: host.clock, tokens, audit, wake: () => undefined },
+    host.serving.waits,
+  );
   Object.assign(host.serving, { logins });
   const token = (sub = SUBJECT): string => {
     const now = host.nowMs / 1000;

@@ -32,7 +32,7 @@ export class SearchService {
   readonly #guard: ReadGuard;
   readonly #scheduler: Scheduler;
   readonly #transport: Transport;
-  readonly #throttled: { resume(): void }[] = [];
+
   /** The last job that spread the catalog. Its outcome is the version. */
   #spreading: Job<number> | null = null;
   /** Indexing was behind after its last steps. */
@@ -94,11 +94,9 @@ export class SearchService {
     return this.#host.clock.monotonicMs() - startedMs;
   }
 
-  /** Returns true if a write to this key must wait. `client.resume` is called when indexing has caught up. */
-  throttles(client: { resume(): void }, key: Uint8Array, start: number, end: number): boolean {
-    if (this.#indexes.all?.throttles(key, start, end) !== true) return false;
-    this.#throttled.push(client);
-    return true;
+  /** Returns true if a write to this key must wait until indexing has caught up. */
+  throttles(key: Uint8Array, start: number, end: number): boolean {
+    return this.#indexes.all?.throttles(key, start, end) === true;
   }
 
   /** Drops all indexes and dictionaries as part of the running command. The cluster must be in standalone mode. */
@@ -140,7 +138,6 @@ export class SearchService {
     this.coordinator.cursors.expire();
     this.#transport.run();
     this.#scheduler.run();
-    // This comes last, because a client that it resumes may leave a script paused.
     this.#index();
   }
 
@@ -151,9 +148,6 @@ export class SearchService {
     while (steps < INDEXING_STEPS_PER_TURN && indexes.work()) steps++;
     if (steps === INDEXING_STEPS_PER_TURN) this.#host.wake();
     this.#wasBacklogged = indexes.isBacklogged;
-    if (this.#wasBacklogged || this.#throttled.length === 0) return;
-    for (const client of this.#throttled.splice(0)) client.resume();
-    this.#host.wake();
   }
 
   #spreadCatalogIfDue(version: number): void {

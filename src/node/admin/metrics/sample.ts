@@ -83,6 +83,10 @@ export function sampleOf(sources: SampleSources): MetricsSample {
     connectionsTotal: clients?.accepted ?? 0,
     rejectedConnectionsTotal: clients?.rejected ?? 0,
     evictedClientsTotal: member?.host.clientMemory.evictedCount ?? 0,
+    waitingClients: {
+      ...member?.host.waits.counts,
+      large_request: member?.host.clientMemory.requests.waitingCount ?? 0,
+    },
     clientMemoryBytes: member?.host.clientMemory.usedBytes ?? 0,
     clientMemoryLimitBytes: member?.host.clientMemory.limitBytes ?? 0,
     netInputBytesTotal: clients?.inputBytes ?? 0,

@@ -33,14 +33,14 @@ import {
   type RejectionHost,
 } from './rejections.ts';
 import { checkCommand, checkForm, errorOfFault, errorOfShortage, findCommand } from './rules.ts';
+import type { Waiter } from '#node/session/connection/waits.ts';
 
 /** A session whose command can be parked until the host lets it run. */
-interface Client extends ClientState {
+interface Client extends ClientState, Waiter {
   readonly input: { readonly decoder: { readonly requestBytes: number } };
   park(entry: CommandEntry, args: Arguments): unknown;
   hold(entry: CommandEntry, args: Arguments): void;
   hasAbandoned(entry: CommandEntry, args: Arguments): boolean;
-  resume(): void;
 }
 
 export interface AdmissionHost<S>
@@ -57,6 +57,7 @@ export interface AdmissionHost<S>
       | 'logins'
       | 'node'
       | 'search'
+      | 'waits'
     > {
   readonly runner: {
     readonly scripts: {
@@ -146,7 +147,8 @@ export function admitKnown<S extends Client>(
     refuse(session, host, entry, host.runner.scripts.busyError);
   } else if (host.gate.pauseMode !== null && isHeldByPause(session, host, entry, args)) {
     session.hold(entry, args);
-  } else if (host.search.isBacklogged && isThrottled(session, host.search, entry, args)) {
+  } else if (host.search.isBacklogged && isThrottled(host.search, entry, args)) {
+    host.waits.add(session, 'indexing');
     session.park(entry, args);
   } else if (inMulti && !entry.runsInMulti) {
     queue(session, host, entry, args);
@@ -233,7 +235,10 @@ function isRouted<S extends Client>(
   // A command that is only queued need not wait: EXEC waits for the whole transaction. Its checks need the shard's
   // format level, though, which is too low while the member rebuilds its keyspace.
   const isQueued = session.transaction.open && !entry.runsInMulti;
-  if (isQueued && host.formatLevel >= Math.max(entry.formatLevel, COMPACT_LEVEL)) return true;
+  if (isQueued && host.formatLevel >= Math.max(entry.formatLevel, COMPACT_LEVEL)) {
+    host.waits.delete(session);
+    return true;
+  }
   session.park(entry, args);
   return false;
 }

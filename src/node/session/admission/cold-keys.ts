@@ -16,6 +16,7 @@ import { DATABASE_COUNT, PREFIXES } from '#storage/keyspace/databases.ts';
 import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
 import { LoadWaiter } from '#storage/keyspace/tier/read-ahead.ts';
 import type { Tier } from '#storage/keyspace/tier/tier.ts';
+import type { Waiter } from '#node/session/connection/waits.ts';
 
 const COMMANDS_AHEAD = 16;
 const RETRY_MS = 250;
@@ -36,7 +37,7 @@ export interface ColdWait {
   readonly waiter: LoadWaiter;
 }
 
-export interface ColdClient {
+export interface ColdClient extends Waiter {
   readonly database: number;
   readonly transaction: Transaction;
   readonly input: { readonly decoder: RequestDecoder };
@@ -45,26 +46,21 @@ export interface ColdClient {
   park(entry: CommandEntry, args: Arguments): Arguments;
 }
 
-type ColdKeysHost<S> = Pick<ShardState, 'keyspace' | 'limits' | 'node'> & {
-  resumeLater(session: S): void;
-};
+type ColdKeysHost = Pick<ShardState, 'keyspace' | 'limits' | 'node' | 'waits'>;
 
 export class ColdKeys<S extends ColdClient> {
   readonly #tier: Tier;
-  readonly #host: ColdKeysHost<S>;
+  readonly #host: ColdKeysHost;
   readonly #keys = new KeyPositions();
   readonly #storedName = new ByteWriter();
   readonly #ahead = new Arguments();
   readonly #name = new Arguments();
-  readonly #waiting = new Set<S>();
-  /** The sessions whose commands with several keys wait for their turn, oldest first. */
-  readonly #queued = new Set<S>();
   /** The stubs that the current visit has counted. */
   readonly #counted = new Set<number>();
   #bulkBytes = 0;
   #retryAtMs = 0;
 
-  constructor(tier: Tier, host: ColdKeysHost<S>) {
+  constructor(tier: Tier, host: ColdKeysHost) {
     this.#tier = tier;
     this.#host = host;
   }
@@ -76,17 +72,8 @@ export class ColdKeys<S extends ColdClient> {
   tick(nowMs: number): void {
     if (nowMs < this.#retryAtMs) return;
     this.#retryAtMs = nowMs + RETRY_MS;
-    this.#resume(this.#waiting, Infinity);
-    this.#resume(this.#queued, Infinity);
-  }
-
-  #resume(sessions: Set<S>, maxCount: number): void {
-    let left = maxCount;
-    for (const session of sessions) {
-      if (left-- === 0) return;
-      sessions.delete(session);
-      this.#host.resumeLater(session);
-    }
+    this.#host.waits.release('tier');
+    this.#host.waits.release('tier_queue');
   }
 
   /** Returns the error if the cold values of this command do not fit into memory now; otherwise null. */
@@ -110,10 +97,9 @@ export class ColdKeys<S extends ColdClient> {
     const hasWaited = wait !== null && wait.args === args;
     if (hasWaited && wait.waiter.pending > 0) {
       session.park(entry, args);
-      this.#waiting.add(session);
+      this.#host.waits.add(session, 'tier');
       return PARKED;
     }
-    if (wait !== null) this.#waiting.delete(session);
     session.coldWait = null;
     const coldBytes = this.#visit(session, entry, args, null);
     if (coldBytes === 0) return null;
@@ -124,7 +110,7 @@ export class ColdKeys<S extends ColdClient> {
       return this.#load(session, entry, args, coldBytes);
     // More reads would delay those of single keys, and their values would spill again before the command runs.
     session.park(entry, args);
-    this.#queued.add(session);
+    this.#host.waits.add(session, 'tier_queue');
     return PARKED;
   }
 
@@ -153,14 +139,15 @@ export class ColdKeys<S extends ColdClient> {
     const waiter = new LoadWaiter(() => {
       this.#bulkBytes -= bulkBytes;
       // The queue goes first, or this session's next command would take its turn.
-      if (bulkBytes > 0) this.#resume(this.#queued, this.#bulkBytes === 0 ? Infinity : 1);
-      this.#host.resumeLater(session);
+      if (bulkBytes > 0)
+        this.#host.waits.release('tier_queue', this.#bulkBytes === 0 ? Infinity : 1);
+      this.#host.waits.add(session, 'turn');
     });
     this.#visit(session, entry, args, waiter);
     if (waiter.pending === 0) return null;
     this.#bulkBytes += bulkBytes;
     session.coldWait = { args: session.park(entry, args), waiter };
-    this.#waiting.add(session);
+    this.#host.waits.add(session, 'tier');
     this.#requestAhead(session);
     return PARKED;
   }

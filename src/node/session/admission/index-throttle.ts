@@ -6,17 +6,11 @@ import type { SearchService } from '#engine/search/distributed/service.ts';
 
 const keys = new KeyPositions();
 
-/** If this returns true, the session must park the command, and is resumed later. */
-export function isThrottled(
-  session: { resume(): void },
-  search: SearchService,
-  entry: CommandEntry,
-  args: Arguments,
-): boolean {
+export function isThrottled(search: SearchService, entry: CommandEntry, args: Arguments): boolean {
   if (!(entry.denyOom || entry.callsOthers) || !extractKeys(entry.spec, args, keys)) return false;
   for (let k = 0; k < keys.count; k++) {
     const at = keys.positions[k];
-    if (search.throttles(session, args.bytes, args.start(at), args.end(at))) return true;
+    if (search.throttles(args.bytes, args.start(at), args.end(at))) return true;
   }
   return false;
 }

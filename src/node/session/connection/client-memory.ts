@@ -21,6 +21,7 @@
 import { MemoryShare, type MemoryUser, UNCOUNTED_BYTES } from './memory-share.ts';
 import { RequestQueue } from './request-queue.ts';
 import { Stalls } from './stalls.ts';
+import type { Waits } from './waits.ts';
 
 const KIB = 1024;
 
@@ -84,8 +85,7 @@ export class ClientMemory {
   isInputTight = false;
   isOver = false;
   readonly requests = new RequestQueue(this);
-  /** Connections that stopped because of {@link isOver}, in that order. */
-  readonly #waiting = new Set<MemoryShare>();
+  readonly #waits: Waits;
   readonly #all = new Set<MemoryShare>();
   readonly #stalls = new Stalls();
   /** No new request is read. */
@@ -112,7 +112,8 @@ export class ClientMemory {
   #standstillMs = 0;
   #standstillBytes = 0;
 
-  constructor(limits: () => ClientMemoryLimits) {
+  constructor(limits: () => ClientMemoryLimits, waits: Waits) {
+    this.#waits = waits;
     this.#limits = limits;
   }
 
@@ -144,17 +145,12 @@ export class ClientMemory {
 
   /** {@link resumeWaiting} has work to do. */
   get mayResume(): boolean {
-    return (this.#waiting.size > 0 && !this.isOver) || this.requests.mayResume;
+    return (this.#waits.count('client_memory') > 0 && !this.isOver) || this.requests.mayResume;
   }
 
   /** {@link enforce} has work to do. */
   get isContended(): boolean {
     return this.isOver || this.#isInputFull || this.requests.waitingCount > 0;
-  }
-
-  /** The number of connections whose command or unfinished request waits for memory. */
-  get waitingCount(): number {
-    return this.#waiting.size + this.requests.waitingCount;
   }
 
   /** The size of the largest received request that can run in the free memory now. */
@@ -236,11 +232,7 @@ export class ClientMemory {
     if (!this.mayResume) return;
     this.requests.resume();
     this.#evaluate();
-    for (const share of this.#waiting) {
-      if (this.isOver) return;
-      this.#waiting.delete(share);
-      share.user.resume();
-    }
+    this.#waits.resume('client_memory', () => !this.isOver);
   }
 
   // For MemoryShare only.
@@ -270,7 +262,7 @@ export class ClientMemory {
   }
 
   waitIfOver(share: MemoryShare): boolean {
-    if (this.isOver && share.state === 'open') this.#waiting.add(share);
+    if (this.isOver && share.state === 'open') this.#waits.add(share.user, 'client_memory');
     return this.isOver;
   }
 
@@ -279,7 +271,7 @@ export class ClientMemory {
     share.state = 'closed';
     this.#fixedBytes -= share.fixedBytes;
     this.#all.delete(share);
-    this.#waiting.delete(share);
+    this.#waits.delete(share.user);
     this.requests.finish(share);
     this.count(share, 0, 0);
   }

@@ -9,6 +9,7 @@ import type { Clock } from '#base/clock.ts';
 import type { AuditEvent, AuditPort, LoginResult, TokenPort } from '#protocol/acl/login.ts';
 import type { User, UserTable } from '#protocol/acl/users.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
+import type { Waiter, Waits } from './waits.ts';
 
 const BUDGET_MS = 0.25;
 const MAX_CONNECTION_MS = 12 * 3_600_000;
@@ -43,10 +44,6 @@ interface Candidate {
   mayUse(user: User): boolean;
 }
 
-interface Waiting {
-  resume(): void;
-}
-
 interface Expiring {
   readonly tokenLogin: TokenLogin | null;
   closeAfterPendingReplies(): void;
@@ -59,12 +56,13 @@ export function connectionLifetimeMs(clientId: number): number {
 
 export class Logins {
   readonly #ports: LoginPorts;
-  readonly #waiting = new Set<Waiting>();
+  readonly #waits: Waits;
   #spentMs = 0;
   /** Sessions are scanned only from this time on, so that an idle member does no work for each connection. */
   #nextExpiryMs = Infinity;
 
-  constructor(ports: LoginPorts) {
+  constructor(ports: LoginPorts, waits: Waits) {
+    this.#waits = waits;
     this.#ports = ports;
   }
 
@@ -86,9 +84,9 @@ export class Logins {
   }
 
   /** Returns true if the command may be a token login and the budget is spent. The caller must then park it. */
-  defers(session: Waiting, args: Arguments, users: UserTable): boolean {
+  defers(session: Waiter, args: Arguments, users: UserTable): boolean {
     if (this.#spentMs < BUDGET_MS || !namesTokenUser(args, users)) return false;
-    this.#waiting.add(session);
+    this.#waits.add(session, 'login');
     this.#ports.wake();
     return true;
   }
@@ -96,17 +94,9 @@ export class Logins {
   /** Renews the budget and spends it on the parked logins first. */
   turnStarted(): void {
     this.#spentMs = 0;
-    if (this.#waiting.size === 0) return;
-    for (const session of this.#waiting) {
-      if (this.#spentMs >= BUDGET_MS) break;
-      this.#waiting.delete(session);
-      session.resume();
-    }
+    if (this.#waits.count('login') === 0) return;
+    this.#waits.resume('login', () => this.#spentMs < BUDGET_MS);
     this.#ports.wake();
-  }
-
-  forget(session: Waiting): void {
-    this.#waiting.delete(session);
   }
 
   /** Creates a token login that {@link closeExpired} ends after `lifetimeMs`. */

@@ -1,4 +1,5 @@
 /** Represents one connection in the account of client memory (client-memory.ts). */
+import type { Waiter } from './waits.ts';
 
 /** Buffers up to this size are part of the fixed cost, so that ordinary commands do not change the account. */
 export const UNCOUNTED_BYTES = 2 * 1024;
@@ -13,7 +14,7 @@ export type Holdup =
   | 'member';
 
 /** A connection, as the account sees it. */
-export interface MemoryUser {
+export interface MemoryUser extends Waiter {
   /** The current size of its buffers. */
   readonly bufferBytes: number;
   /** The part of those that running its commands frees. */
@@ -29,8 +30,6 @@ export interface MemoryUser {
   readonly input?: { setAwaitsMemory(awaits: boolean): void };
   /** Closes the socket at once. */
   evict(): void;
-  /** Continues after {@link MemoryShare.waitIfOver}. */
-  resume(): void;
 }
 
 interface Account {

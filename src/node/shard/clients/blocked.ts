@@ -11,14 +11,12 @@
 import type { BlockedCommand, DurabilityTarget } from '#engine/commands/blocked-command.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { slotOf } from '#node/session/checks.ts';
-import type { Refusal, Scheduler, ShardState } from '#node/session/host.ts';
+import type { Refusal, ShardState } from '#node/session/host.ts';
 import type { Runner } from '#node/session/runner.ts';
 import type { Session } from '#node/session/session.ts';
 import { WaitQueue } from './wait-queue.ts';
 
-interface BlockingHost
-  extends Pick<ShardState, 'gate' | 'keyspace' | 'node'>,
-    Pick<Scheduler<Session>, 'resumeLater'> {
+interface BlockingHost extends Pick<ShardState, 'gate' | 'keyspace' | 'node' | 'waits'> {
   readonly runner: Pick<Runner, 'waker'>;
 }
 
@@ -36,15 +34,13 @@ export class BlockedSessions {
   readonly #queues = new Map<number, WaitQueue>();
   /** The sessions that have a timeout. */
   readonly #byDeadline = new WaitQueue();
-  /** The sessions that wait for the end of CLIENT PAUSE, in arrival order. */
-  readonly held = new Set<Session>();
 
   constructor(host: BlockingHost) {
     this.#host = host;
   }
 
   get count(): number {
-    return this.#awaited.size + this.held.size;
+    return this.#awaited.size + this.#host.waits.count('pause');
   }
 
   /** The monotonic time of the earliest timeout; Infinity if there is none. */
@@ -91,10 +87,7 @@ export class BlockedSessions {
    * released in this event-loop iteration.
    */
   poll(nowMs: number): void {
-    if (this.held.size > 0 && this.#host.gate.pauseMode === null) {
-      for (const session of this.held) this.#host.resumeLater(session);
-      this.held.clear();
-    }
+    if (this.#host.gate.pauseMode === null) this.#host.waits.release('pause');
     if (this.hasProgress && this.#queues.size > 0) this.#wakeSatisfied(nowMs);
     this.hasProgress = false;
     for (;;) {

@@ -16,7 +16,8 @@ export interface ClientSide {
   readonly awaitsCopies: boolean;
   /** Parked commands or searches can continue in the next event-loop iteration. */
   readonly needsTurn: boolean;
-  readonly migrationWaiters: { resumeAll(): void; slotsLeft(): void };
+  readonly waits: { release(reason: 'migration'): void };
+  readonly migrationWaiters: { slotsLeft(): void };
   /** Runs the periodic checks and takes metric samples. */
   tick(nowMs: number): void;
   /** Starts an event-loop iteration: resumes the sessions that may continue. */

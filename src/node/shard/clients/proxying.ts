@@ -233,6 +233,7 @@ export class Proxying implements ForwardedClients {
           return client !== null && client.bufferedBytes > 0 ? 'writeReply' : 'member';
         },
         noEvict: false,
+        waitQueue: null,
         evict: () => upstream.close(),
         resume: () => undefined,
       },

@@ -1,6 +1,6 @@
 /**
  * Decides whether a command may run on this member now, from its slot, the member's role, switchovers, slot migrations,
- * paused scripts and memory pressure. Keeps the sessions whose commands are parked until they may be retried.
+ * paused scripts and memory pressure.
  */
 import type { CommandEntry } from '#engine/commands/command-index.ts';
 import { growsMemory } from '#node/session/checks.ts';
@@ -18,7 +18,7 @@ export type RoutingMember = Pick<MemberState, 'applier' | 'parking' | 'slotMigra
 interface RoutingHost
   extends Pick<
     ServingView,
-    'electing' | 'freshReplica' | 'gate' | 'owns' | 'replicaRead' | 'runner'
+    'electing' | 'freshReplica' | 'gate' | 'owns' | 'replicaRead' | 'runner' | 'waits'
   > {
   readonly clusterMode: boolean;
   readonly migrationWaiters: MigrationWaiters;
@@ -30,9 +30,6 @@ export class Routing {
   readonly #host: RoutingHost;
   readonly #routes: Routes;
   readonly #migrations: RoutingMember['slotMigration']['migrations'];
-  readonly #parked = new Set<Session>();
-  /** Separate, because reads and deletions must not wait as long as these. */
-  readonly #awaitingMemory = new Set<Session>();
 
   constructor(member: RoutingMember, host: RoutingHost, routes: Routes) {
     this.#member = member;
@@ -56,31 +53,25 @@ export class Routing {
     let refusal = this.#routeByRole(slot, write, session);
     if (refusal === null && host.runner.holdsCommands) refusal = PARK;
     if (refusal === null && changes && host.gate.delaysChanges) refusal = PARK;
-    if (refusal === PARK) this.#parked.add(session);
+    if (refusal === PARK) this.#host.waits.add(session, 'shard');
     if (refusal !== null || !changes || !host.gate.delaysGrowth) return refusal;
     const { transaction } = session;
     if (!growsMemory(entry, transaction) && !(entry.isExec ? transaction : entry).mayReplicate)
       return null;
-    this.#awaitingMemory.add(session);
+    host.waits.add(session, 'memory');
     return PARK;
-  }
-
-  /** Call it at each tick. */
-  checkMemory(): void {
-    if (this.#awaitingMemory.size === 0 || this.#host.gate.delaysGrowth) return;
-    for (const session of this.#awaitingMemory) this.#parked.add(session);
-    this.#awaitingMemory.clear();
   }
 
   /** See `Router.routeToPrimary`. */
   routeToPrimary(session: Session, entry: CommandEntry): Refusal | null {
     const { proxying } = this.#host;
     if (this.#member.parking && this.#member.state === 'primary' && mayLoadScript(entry)) {
-      this.#parked.add(session);
+      this.#host.waits.add(session, 'shard');
       return PARK;
     }
     const refusal = proxying.route(session, entry);
-    if (refusal?.kind === 'park' && !proxying.isProxied(session)) this.#parked.add(session);
+    if (refusal === PARK)
+      this.#host.waits.add(session, proxying.isProxied(session) ? 'proxy' : 'shard');
     return refusal;
   }
 
@@ -95,18 +86,7 @@ export class Routing {
 
   /** Parked commands can be run or redirected in the next iteration. */
   get parkedMayGo(): boolean {
-    return this.#parked.size > 0 && !this.#mustPark && !this.#host.gate.delaysChanges;
-  }
-
-  resumeParked(): void {
-    const parked = [...this.#parked];
-    this.#parked.clear();
-    for (const session of parked) session.resume();
-  }
-
-  forget(session: Session): void {
-    this.#parked.delete(session);
-    this.#awaitingMemory.delete(session);
+    return this.#host.waits.count('shard') > 0 && !this.#mustPark && !this.#host.gate.delaysChanges;
   }
 
   #routeByRole(slot: number, write: boolean, session: Session): Refusal | null {

@@ -42,7 +42,6 @@ export interface ServingView
   readonly rateSampler: RateSampler;
   readonly proxying: { readonly count: number };
   readonly migrationWaiters: {
-    resumeAll(): void;
     redirectBlocked(first: number, last: number): void;
   };
   readonly pendingReplies: number;

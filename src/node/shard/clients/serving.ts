@@ -57,6 +57,7 @@ import { PubSubRelay } from './pubsub-relay.ts';
 import { RateLimit } from './rate-limit.ts';
 import { type ReleaseMember, ReplyRelease } from './reply-release.ts';
 import { Routing, type RoutingMember } from './routing.ts';
+import { Waits } from '#node/session/connection/waits.ts';
 
 /** The part of the member that the host and its parts use. */
 type ServedMember = GateMember &
@@ -87,7 +88,8 @@ export class ServingHost implements ClientSide, ServingView, Clients {
   readonly replies: ReplyWriter;
   /** The limits that follow from the member's memory and its parameters. */
   budget: MemoryBudget;
-  readonly clientMemory = new ClientMemory(() => clientMemoryLimitsOf(this));
+  readonly waits = new Waits(() => this.#ports.wake());
+  readonly clientMemory = new ClientMemory(() => clientMemoryLimitsOf(this), this.waits);
   readonly pushes = new Pushes(this);
   readonly relays: PubSubRelay;
   readonly publisher: Publisher;
@@ -127,8 +129,6 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     this.statistics.queryCuts++;
     this.#ports.events.pipelineRefused(connection.remoteAddress);
   });
-  /** Sessions that stopped at their own limit and resume in the next iteration. */
-  #later = new Set<Session>();
 
   constructor(member: ServedMember, options: MemberOptions, ports: MemberPorts) {
     this.#member = member;
@@ -138,7 +138,7 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     this.keyspace = member.keyspace;
     this.following = new FollowingView(this.keyspace.following);
     this.clock = ports.clock;
-    this.logins = new Logins(ports);
+    this.logins = new Logins(ports, this.waits);
     this.turnMs = ports.clock.monotonicMs();
     this.clusterMode = options.clusterMode;
     this.waitsForCommit = options.durability === 'sync';
@@ -212,7 +212,7 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     this.runner.coldKeys?.tick(nowMs);
     this.scripts.tick();
     updateMemoryLimits(this);
-    this.#routing.checkMemory();
+    if (!this.gate.delaysGrowth) this.waits.release('memory');
     this.pushes.tick(nowMs);
     this.proxying.tick(nowMs);
     this.gate.measureDisks(this.#ports.disk.freeBytes);
@@ -333,10 +333,6 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     this.blocked.add(session, command);
   }
 
-  awaitUnpause(session: Session): void {
-    this.blocked.held.add(session);
-  }
-
   awaitNoWake(session: Session): void {
     this.blocked.delete(session);
   }
@@ -351,8 +347,7 @@ export class ServingHost implements ClientSide, ServingView, Clients {
   }
 
   resumeLater(session: Session): void {
-    this.#later.add(session);
-    this.#ports.wake();
+    this.waits.add(session, 'turn');
   }
 
   webRequestRefused(address: string): void {
@@ -360,11 +355,7 @@ export class ServingHost implements ClientSide, ServingView, Clients {
   }
 
   ended(session: Session): void {
-    this.#later.delete(session);
     this.sessions.delete(session.id);
-    this.#routing.forget(session);
-    this.blocked.held.delete(session);
-    this.migrationWaiters.forget(session);
     this.proxying.forget(session);
     this.#release.pending.delete(session);
   }
@@ -373,16 +364,14 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     this.#readClocks();
     this.runner.resumeScript();
     if (this.#routing.parkedMayGo) {
-      this.#routing.resumeParked();
+      this.waits.resume('shard');
       this.#ports.wake();
     }
     this.clientMemory.resumeWaiting();
     this.logins.turnStarted();
     if (!this.gate.isLocked) this.search.run();
-    if (this.#later.size === 0) return;
-    const later = this.#later;
-    this.#later = new Set();
-    for (const session of later) session.resume();
+    if (!this.search.isBacklogged) this.waits.release('indexing');
+    this.waits.resume('turn');
   }
 
   turnEnded(): void {

@@ -6,13 +6,12 @@ import type { Session } from '#node/session/session.ts';
 import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import type { Routes } from './routes.ts';
 
-type WaitersHost = Pick<ServingView, 'blocked' | 'owns' | 'publisher' | 'resumeLater'>;
+type WaitersHost = Pick<ServingView, 'blocked' | 'owns' | 'publisher' | 'waits'>;
 
 export class MigrationWaiters {
   readonly #host: WaitersHost;
   readonly #migrations: Migrations;
   readonly #routes: Routes;
-  #waiting = new Set<Session>();
 
   constructor(host: WaitersHost, migrations: Migrations, routes: Routes) {
     this.#host = host;
@@ -27,20 +26,8 @@ export class MigrationWaiters {
     if (!this.#migrations.parks(slot, changes) && !(isForAll && this.#migrations.parks(-1, true))) {
       return false;
     }
-    this.#waiting.add(session);
+    this.#host.waits.add(session, 'migration');
     return true;
-  }
-
-  forget(session: Session): void {
-    this.#waiting.delete(session);
-  }
-
-  /** Resumes all waiting sessions, so that their commands are run or redirected. */
-  resumeAll(): void {
-    if (this.#waiting.size === 0) return;
-    const waiting = this.#waiting;
-    this.#waiting = new Set();
-    for (const session of waiting) this.#host.resumeLater(session);
   }
 
   /** Redirects the commands blocked on keys in slots [first, last], which another shard now owns. */

@@ -44,6 +44,7 @@ interface MigratingMember
     | 'following'
     | 'maxmemoryBytes'
     | 'migrationWaiters'
+    | 'waits'
     | 'search'
     | 'statistics'
     | 'newestBatch'
@@ -249,7 +250,7 @@ export class SlotMigration implements MigrationHost {
   }
 
   retryWaiters(): void {
-    this.#member.host.migrationWaiters.resumeAll();
+    this.#member.host.waits.release('migration');
   }
 
   moved(first: number, last: number): void {
