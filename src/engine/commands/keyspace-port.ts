@@ -54,7 +54,7 @@ type State =
   | 'limits'
   | 'nowMs'
   | 'role';
-type Memory = 'heldBytes' | 'hotBytes' | 'memoryBytes' | 'unusedBytes';
+type Memory = 'heldBytes' | 'hotBytes' | 'memoryBytes';
 
 export interface KeyspacePort
   extends Readonly<

@@ -13,6 +13,7 @@ import type { ServerSettings } from './server/settings.ts';
 import type { SlowCommands } from './server/slow-commands.ts';
 import type { EngineIdentity } from './server/version.ts';
 import type { SessionPort } from './session-port.ts';
+import type { MemoryGate } from './memory-gate.ts';
 
 /** Selects connections for CLIENT KILL and CLIENT LIST. An absent field matches every connection. */
 export interface ClientFilter {
@@ -86,6 +87,7 @@ export interface PublisherPort {
 
 export interface NodePort {
   readonly settings: ServerSettings;
+  readonly memory: MemoryGate;
   /** Null unless test commands are enabled. */
   readonly tests: TestPort | null;
   readonly commands: CommandIndex;

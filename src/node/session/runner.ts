@@ -11,7 +11,6 @@ import { invariant } from '#base/invariant.ts';
 import type { BlockedCommand } from '#engine/commands/blocked-command.ts';
 import type { CommandEntry } from '#engine/commands/command-index.ts';
 import { growsFullCollection, MAX_ELEMENTS } from '#engine/commands/element-limit.ts';
-import { unitRefusal } from '#engine/commands/memory-limits.ts';
 import type { NodePort } from '#engine/commands/node-port.ts';
 import { checkPermissions, type DeniedAt } from '#engine/commands/permissions.ts';
 import type { HotKeys } from '#engine/commands/server/hot-keys/tracker.ts';
@@ -375,7 +374,7 @@ export class Runner implements CommandContext {
       this.#host.statistics.rejected[entry.id]++;
       return;
     }
-    const refusal = entry.isWrite ? unitRefusal(this, entry.denyOom || hasLoaded) : null;
+    const refusal = entry.isWrite ? this.node.memory.unitError(entry.denyOom || hasLoaded) : null;
     if (refusal !== null) {
       this.reply.limitError(refusal);
       this.#host.statistics.rejected[entry.id]++;

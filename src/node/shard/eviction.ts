@@ -23,15 +23,10 @@ export function evictionRules(settings: ServerSettings): EvictionRules {
 
 /**
  * Evicts keys while memory is above the limit, even if no command needs memory, for example after the limit was
- * lowered. 0 means no limit.
+ * lowered.
  */
 export function evictOver(keyspace: Keyspace, limitBytes: number, clock: Clock): void {
-  if (
-    limitBytes === 0 ||
-    keyspace.eviction.isOff ||
-    keyspace.eviction.isDeferred ||
-    keyspace.memoryBytes <= limitBytes
-  )
+  if (keyspace.eviction.isOff || keyspace.eviction.isDeferred || keyspace.memoryBytes <= limitBytes)
     return;
   const endMs = clock.monotonicMs() + MAX_MS;
   while (keyspace.evictSlice(limitBytes, KEYS_IN_A_STEP)) {

@@ -215,7 +215,7 @@ export class Member implements MemberState {
       if (this.activeExpire) {
         this.#expiry.tick(this.#clients.settings.number('active-expire-effort'));
       }
-      evictOver(this.keyspace, this.#clients.maxmemoryBytes, this.#ports.clock);
+      evictOver(this.keyspace, this.#clients.node.memory.dataLimitBytes, this.#ports.clock);
     }
     this.#formatEntries.tick(now);
     this.#checkpoints.tick(now);

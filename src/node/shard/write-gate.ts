@@ -37,9 +37,9 @@ export interface GateMember {
 }
 
 interface GateHost
-  extends Pick<ShardState, 'clientMemory' | 'clock' | 'overloaded' | 'search' | 'turnMs'> {
+  extends Pick<ShardState, 'clientMemory' | 'clock' | 'node' | 'overloaded' | 'search' | 'turnMs'> {
   readonly following: FollowingView;
-  readonly maxmemoryBytes: number;
+
   readonly runner: Pick<Runner, 'holdsCommands' | 'scripts'>;
 }
 
@@ -164,8 +164,7 @@ export class WriteGate implements WriteRules {
     if (this.diskFull) return 'disk';
     const { keyspace } = this.#member;
     if (keyspace.tier !== null && keyspace.tier.refusesLoads) return 'tier';
-    const takenBytes = this.#host.clientMemory.borrowedBytes + keyspace.strandedBytes;
-    const limitBytes = (this.#host.maxmemoryBytes || Infinity) - takenBytes;
+    const limitBytes = this.#host.node.memory.dataLimitBytes;
     if (keyspace.isWithin(limitBytes)) return null;
     // A slot migration suspends eviction only briefly.
     if (this.#migrations.keepsKeys && !keyspace.eviction.isOff) return null;

@@ -17,8 +17,8 @@ test('the buffer behaves like a set and preserves insertion order', () => {
   for (let seed = 1; seed <= 10; seed++) {
     const random = new Prng(seed);
     buffer.clear({
-      keyspace: { random, unusedBytes: 0 },
-      session: { limits: { replyBytes: 1 << 30 } },
+      keyspace: { random },
+      node: { memory: { maxResultBytes: 1 << 30 } },
     });
     const model = new Set<string>();
     for (let i = 0; i < 3000; i++) {
@@ -40,8 +40,8 @@ test('the buffer behaves like a set and preserves insertion order', () => {
 test('append does not check for duplicates', () => {
   const buffer = new MemberBuffer();
   buffer.clear({
-    keyspace: { random: new Prng(1), unusedBytes: 0 },
-    session: { limits: { replyBytes: 1 << 30 } },
+    keyspace: { random: new Prng(1) },
+    node: { memory: { maxResultBytes: 1 << 30 } },
   });
   const bytes = fromLatin1('abc');
   for (let i = 0; i < 200; i++) buffer.append(bytes, 0, i % 4);

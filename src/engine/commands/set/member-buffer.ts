@@ -9,7 +9,6 @@
  */
 import { ByteWriter, discardLarge, equalBytes } from '#base/bytes.ts';
 import type { Prng } from '#base/prng.ts';
-import { withUnusedMemory } from '#engine/commands/memory-limits.ts';
 import { halfSipHash } from '#storage/data/half-sip-hash.ts';
 
 const INITIAL_MEMBERS = 64;
@@ -21,8 +20,8 @@ const MEMBER_BYTES = 32;
 
 /** The parts of a command's context that are needed here. */
 interface Context {
-  readonly keyspace: { readonly random: Prng; readonly unusedBytes: number };
-  readonly session: { readonly limits: { readonly replyBytes: number } };
+  readonly keyspace: { readonly random: Prng };
+  readonly node: { readonly memory: { readonly maxResultBytes: number } };
 }
 
 export class MemberBuffer {
@@ -69,10 +68,10 @@ export class MemberBuffer {
   }
 
   /** Starts a new result. The hash gets a random key, so that clients cannot choose members that collide. */
-  clear({ keyspace, session }: Context): void {
+  clear({ keyspace, node }: Context): void {
     const { random } = keyspace;
     this.release();
-    this.#maxBytes = withUnusedMemory(session.limits.replyBytes, keyspace);
+    this.#maxBytes = node.memory.maxResultBytes;
     this.#key0 = random.uint32() | 0;
     this.#key1 = random.uint32() | 0;
   }

@@ -4,12 +4,7 @@
  * last ID when the command arrived, and `+` selects its last entry at each attempt.
  */
 import type { BlockedCommand, KeyChanges } from '#engine/commands/blocked-command.ts';
-import {
-  mayGrow,
-  mayHoldKeys,
-  replyIsLost,
-  remainingGrowthBytes,
-} from '#engine/commands/memory-limits.ts';
+import { mayGrow, mayHoldKeys, replyIsLost } from '#engine/commands/memory-limits.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { HIGHEST, StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
@@ -193,7 +188,7 @@ export class StreamReader implements BlockedCommand {
  * Returns how many more entries may become pending before the keyspace exceeds its budget. The next read gets the rest.
  */
 function maxDelivered(context: CommandContext): number {
-  return Math.max(1, Math.floor(remainingGrowthBytes(context) / PENDING_ENTRY_BYTES));
+  return Math.max(1, Math.floor(context.node.memory.remainingGrowthBytes / PENDING_ENTRY_BYTES));
 }
 
 /** Writes the name of the stream in argument `keyAt`, which its entries follow. */

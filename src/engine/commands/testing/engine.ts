@@ -22,6 +22,7 @@ import { Arguments } from '#protocol/resp/arguments.ts';
 import { RequestDecoder } from '#protocol/resp/decoder.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
+import { MemoryGate } from '#engine/commands/memory-gate.ts';
 
 const INDEX = new CommandIndex(COMMANDS);
 
@@ -149,6 +150,12 @@ export class Engine {
         formatLevel: Infinity,
         functions: { running: null },
         settings: this.#settings,
+        memory: new MemoryGate({
+          keyspace: this.keyspace,
+          limits: this.limits,
+          settings: this.#settings,
+          clientMemory: { borrowedBytes: 0, affordableReplyBytes: Infinity },
+        }),
       }) as NodePort,
       runQueued: () => invariant(false, 'nothing is queued here'),
       keyInDatabase: (at) => args.view(at),

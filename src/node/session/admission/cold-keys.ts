@@ -13,7 +13,6 @@ import { Arguments } from '#protocol/resp/arguments.ts';
 import type { RequestDecoder } from '#protocol/resp/decoder.ts';
 import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import { DATABASE_COUNT, PREFIXES } from '#storage/keyspace/databases.ts';
-import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
 import { LoadWaiter } from '#storage/keyspace/tier/read-ahead.ts';
 import type { Tier } from '#storage/keyspace/tier/tier.ts';
 import type { Waiter } from '#node/session/connection/waits.ts';
@@ -78,17 +77,10 @@ export class ColdKeys<S extends ColdClient> {
 
   /** Returns the error if the cold values of this command do not fit into memory now; otherwise null. */
   refusalOf(session: S, entry: CommandEntry, args: Arguments): string | null {
-    const holdsTooMuch = this.#holdsTooMuch;
+    const holdsTooMuch = this.#host.node.memory.holdsTooMuch();
     if (entry.keyAt > 0 && !this.#tier.refusesLoads && !holdsTooMuch) return null;
     const coldBytes = this.#visit(session, entry, args, null);
     return coldBytes > 0 && holdsTooMuch ? ERRORS.outOfMemory : this.#refusal(entry, coldBytes);
-  }
-
-  /** The running unit has used up its overshoot. The values that it has deleted stay in memory until its commit. */
-  get #holdsTooMuch(): boolean {
-    const { keyspace, limits, node } = this.#host;
-    const limitBytes = node.settings.residentLimitBytes;
-    return limitBytes > 0 && keyspace.heldBytes - limits.overshootBytes > maxHeldBytes(limitBytes);
   }
 
   /** Admits a client's command. Returns null if it may run now, and otherwise 'parked' or its error. */

@@ -12,8 +12,6 @@
  * `maxmemory`, even with the flag `allow-oom`.
  */
 import type { CommandEntry } from '#engine/commands/command-index.ts';
-import { withUnusedMemory } from '#engine/commands/memory-limits.ts';
-import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
 import type { ShardState } from '#node/session/host.ts';
 
 type BudgetHost = Pick<ShardState, 'clock' | 'keyspace' | 'limits' | 'node'>;
@@ -104,21 +102,12 @@ export class ScriptBudget {
 
   /** Call after each command that wrote or pushed. Returns false if the script now holds too much memory. */
   checkMemory(entry: CommandEntry, pushedBytes: number): boolean {
-    const { keyspace, limits, node } = this.#host;
+    const { keyspace, node } = this.#host;
     const isFlush = entry.isWrite && !entry.hasKeys;
     // A message is copied several times on its way into a push.
     this.#extraBytes += 4 * pushedBytes + (isFlush ? FLUSH_BYTES : COMMAND_BYTES);
     // The buffers of the batch grow by doubling.
     const bytes = 2 * keyspace.openBatchBytes + this.#extraBytes;
-    if (bytes > limits.writeBytes && bytes > withUnusedMemory(limits.writeBytes, keyspace))
-      return false;
-    const { heldBytes } = keyspace;
-    const atStart = this.#heldBytesAtStart;
-    const limitBytes = node.settings.residentLimitBytes;
-    if (limitBytes === 0 || heldBytes <= atStart || heldBytes <= limitBytes) return true;
-    // `maxHeldBytes` keeps a series of allow-oom scripts from each adding its full share.
-    const baseBytes = Math.min(Math.max(atStart, limitBytes), maxHeldBytes(limitBytes));
-    // The other half is for the interpreter.
-    return heldBytes <= baseBytes + limits.overshootBytes / 2;
+    return node.memory.fitsScript(bytes, this.#heldBytesAtStart);
   }
 }

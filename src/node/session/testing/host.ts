@@ -280,7 +280,7 @@ export class TestHost {
   /** Makes the write gate find no free memory or disk space. */
   runOutOf(resource: 'disk' | 'memory'): void {
     if (resource === 'disk') this.member.gate.measureDisks(0);
-    else this.serving.maxmemoryBytes = -1;
+    else this.serving.settings.maxmemoryBytes = 1;
   }
 
   connect(): TestClient {

@@ -4,7 +4,7 @@ import type { Settings } from '#storage/feed/payload.ts';
 
 export interface ClientSide {
   readonly settings: Pick<ServerSettings, 'number'>;
-  readonly maxmemoryBytes: number;
+  readonly node: { readonly memory: { readonly dataLimitBytes: number } };
   readonly limits: { readonly writeBytes: number };
   /** The monotonic time at which this event-loop iteration started. */
   readonly turnMs: number;

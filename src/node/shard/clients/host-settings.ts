@@ -1,6 +1,5 @@
 /** Applies the current parameters and memory limits to the client-serving side of a member. */
 import { type ClientMemoryLimits } from '#node/session/connection/client-memory.ts';
-import { MAX_BUFFER_BYTES, withUnusedMemory } from '#engine/commands/memory-limits.ts';
 import { commandLimitsOf, memberBudget } from '#node/shard/configure.ts';
 import { evictionRules } from '#node/shard/eviction.ts';
 import type { MemberLimits } from '#node/shard/options.ts';
@@ -16,6 +15,7 @@ type SettingsHost = Pick<
   | 'keyspace'
   | 'limits'
   | 'maxmemoryBytes'
+  | 'node'
   | 'publisher'
   | 'relays'
   | 'replies'
@@ -26,10 +26,6 @@ type SettingsHost = Pick<
 const MIB = 1024 * 1024;
 /** Copies of a published message that exist while it is sent to the other members of a shard. */
 const RELAY_COPIES = 8;
-/** The part of the unused `maxmemory` that one reply may borrow. */
-const BORROWED_REPLY_SHARE = 3 / 4;
-/** The same for a request, which is also stored, logged and replicated. */
-const BORROWED_REQUEST_SHARE = 1 / 5;
 
 export function applySettings(
   host: SettingsHost,
@@ -66,20 +62,12 @@ export function applySettings(
 export function updateMemoryLimits(host: SettingsHost): void {
   const { budget, clientMemory, relays, replies } = host;
   clientMemory.refresh();
-  host.keyspace.limitBytes = Math.max(
-    0,
-    host.settings.residentLimitBytes - clientMemory.borrowedBytes,
-  );
-  const { keyspace } = host;
-  const borrowedBytes = Math.floor(keyspace.unusedBytes * BORROWED_REPLY_SHARE);
-  replies.maxBytes = Math.min(
-    budget.replyBytes + borrowedBytes,
-    clientMemory.affordableReplyBytes,
-    MAX_BUFFER_BYTES,
-  );
-  keyspace.maxUndoBytes = Math.floor(withUnusedMemory(budget.writeBytes, keyspace) / 2);
+  const { memory } = host.node;
+  host.keyspace.limitBytes = memory.residentLimitBytes;
+  host.keyspace.maxUndoBytes = Math.floor(memory.maxRecordBytes / 2);
+  replies.maxBytes = memory.maxReplyBytes(budget.replyBytes);
   clientMemory.spareRequestBytes = Math.min(
-    Math.floor(keyspace.unusedBytes * BORROWED_REQUEST_SHARE),
+    memory.spareRequestBytes,
     budget.maxRequestBytes - budget.requestBytes,
   );
   const replyBytes = Math.min(budget.replyBytes, replies.maxBytes);

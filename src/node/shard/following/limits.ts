@@ -1,14 +1,12 @@
 /** Keeps replicated changes within the member's memory and disk. The checks throw a FollowingRefusal. */
-import { withUnusedMemory } from '#engine/commands/memory-limits.ts';
 import { FollowingRefusal } from '#storage/following/refusals.ts';
 import { MAX_STATE_BYTES } from '#storage/following/state.ts';
 import { bytesOf, type Library } from '#storage/keyspace/libraries.ts';
-import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
 import type { ServingView } from '#node/shard/clients/serving-view.ts';
 
 /** The limit on a unit and on its log record. */
-export function maxUnitBytes({ limits, keyspace }: ServingView): number {
-  return withUnusedMemory(limits.writeBytes, keyspace);
+export function maxUnitBytes({ node }: ServingView): number {
+  return node.memory.maxRecordBytes;
 }
 
 export function writeTooLarge(host: ServingView): FollowingRefusal {
@@ -36,12 +34,8 @@ export function checkCapacity({ gate }: ServingView, hasItems: boolean): void {
 
 /** Checks that the running unit may continue. */
 export function checkGrowth(host: ServingView): void {
-  const { keyspace, limits } = host;
-  const { residentLimitBytes } = host.settings;
-  if (keyspace.effects.length > maxUnitBytes(host)) throw writeTooLarge(host);
-  if (residentLimitBytes === 0) return;
-  if (keyspace.heldBytes > maxHeldBytes(residentLimitBytes) + limits.overshootBytes)
-    throw outOfMemory();
+  if (host.keyspace.effects.length > maxUnitBytes(host)) throw writeTooLarge(host);
+  if (host.node.memory.holdsTooMuch()) throw outOfMemory();
 }
 
 export function checkStateSize(records: readonly Library[]): void {

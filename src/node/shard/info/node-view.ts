@@ -42,6 +42,7 @@ import {
   seenFrom,
 } from './info.ts';
 import { isConnectedReplica, isOnline } from './presence.ts';
+import { MemoryGate } from '#engine/commands/memory-gate.ts';
 
 export type ViewedMember = InfoMember &
   TestedMember &
@@ -59,6 +60,7 @@ export class NodeView implements NodePort {
   readonly clusterMode: boolean;
   readonly nodeId: string;
   readonly settings: ServerSettings;
+  readonly memory: MemoryGate;
   readonly slowCommands: SlowCommands;
   readonly hotKeys: HotKeys;
   readonly tests: TestPort | null;
@@ -75,6 +77,7 @@ export class NodeView implements NodePort {
     this.clusterMode = options.clusterMode;
     this.nodeId = nodeIdOf(options.identity.memberId);
     this.settings = host.settings;
+    this.memory = new MemoryGate(host);
     this.slowCommands = host.slowCommands;
     this.hotKeys = new HotKeys(host.clock, this);
     const { stall } = options;

@@ -42,7 +42,7 @@ interface MigratingMember
     | 'beginUnit'
     | 'endUnit'
     | 'following'
-    | 'maxmemoryBytes'
+    | 'node'
     | 'migrationWaiters'
     | 'waits'
     | 'search'
@@ -163,8 +163,7 @@ export class SlotMigration implements MigrationHost {
 
   get hasCapacity(): boolean {
     if (this.#member.gate.diskFull || this.keys.tier?.refusesLoads === true) return false;
-    const { maxmemoryBytes } = this.#member.host;
-    return maxmemoryBytes === 0 || this.keys.isWithin(maxmemoryBytes);
+    return this.keys.isWithin(this.#member.host.node.memory.dataLimitBytes);
   }
 
   isConfirmedLeader(): boolean {

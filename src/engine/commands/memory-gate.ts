@@ -1,0 +1,143 @@
+/**
+ * Decides whether data, a log record, a request or a reply fits into the member's memory now. Other code asks this gate
+ * instead of comparing byte counts itself.
+ *
+ * The budget (`#protocol/config/budget.ts`) guarantees each of them a minimum. Beyond that, they borrow a share of the
+ * `maxmemory` that keys are not using.
+ */
+import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import type { Keyspace } from '#storage/keyspace/keyspace.ts';
+import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
+
+const MAX_BUFFER_BYTES = 1 << 30;
+/** Admission's check of `maxmemory` is enough for a command that adds less than this. */
+const SMALL_BYTES = 64 * 1024;
+/** Each share allows for the copies that exist while buffers grow and their content is stored, logged or sent. */
+const RECORD_SHARE = 1 / 3;
+const REQUEST_SHARE = 1 / 5;
+const REPLY_SHARE = 3 / 4;
+
+export interface MemoryGateHost {
+  readonly keyspace: Pick<
+    Keyspace,
+    'effects' | 'heldBytes' | 'hotBytes' | 'memoryBytes' | 'strandedBytes' | 'unusedBytes'
+  >;
+  readonly limits: {
+    readonly replyBytes: number;
+    readonly writeBytes: number;
+    readonly overshootBytes: number;
+  };
+  /** Both are 0 for no limit. */
+  readonly settings: { readonly maxmemoryBytes: number; readonly residentLimitBytes: number };
+  readonly clientMemory: { readonly borrowedBytes: number; readonly affordableReplyBytes: number };
+}
+
+export class MemoryGate {
+  readonly #host: MemoryGateHost;
+
+  constructor(host: MemoryGateHost) {
+    this.#host = host;
+  }
+
+  /** The limit on keys and values, for client writes, eviction and slot imports alike. It may be infinite. */
+  get dataLimitBytes(): number {
+    const { clientMemory, keyspace, settings } = this.#host;
+    return (
+      (settings.maxmemoryBytes || Infinity) - clientMemory.borrowedBytes - keyspace.strandedBytes
+    );
+  }
+
+  /** The limit on the keys and values in memory; 0 for none. */
+  get residentLimitBytes(): number {
+    const { clientMemory, settings } = this.#host;
+    return Math.max(0, settings.residentLimitBytes - clientMemory.borrowedBytes);
+  }
+
+  /** The limit on the effects of the open batch. */
+  get maxRecordBytes(): number {
+    return this.#withUnused(this.#host.limits.writeBytes, RECORD_SHARE);
+  }
+
+  /** The limit on the intermediate result of one command. */
+  get maxResultBytes(): number {
+    return this.#withUnused(this.#host.limits.replyBytes, RECORD_SHARE);
+  }
+
+  /** The amount by which a request may exceed its guaranteed limit. */
+  get spareRequestBytes(): number {
+    return this.#withUnused(0, REQUEST_SHARE);
+  }
+
+  maxReplyBytes(guaranteedBytes: number): number {
+    return Math.min(
+      this.#withUnused(guaranteedBytes, REPLY_SHARE),
+      this.#host.clientMemory.affordableReplyBytes,
+    );
+  }
+
+  /** The bytes that a command may still add if Redis allows it above `maxmemory`. */
+  get remainingGrowthBytes(): number {
+    const { keyspace, limits, settings } = this.#host;
+    if (settings.maxmemoryBytes === 0) return Number.POSITIVE_INFINITY;
+    const freeBytes = Math.min(
+      settings.maxmemoryBytes - keyspace.memoryBytes,
+      settings.residentLimitBytes - keyspace.hotBytes,
+    );
+    return freeBytes + limits.overshootBytes;
+  }
+
+  /** True if the running unit would exceed its overshoot. Values that it has deleted are held until its commit. */
+  holdsTooMuch(moreBytes = 0): boolean {
+    const { keyspace, limits, settings } = this.#host;
+    const limitBytes = settings.residentLimitBytes;
+    return (
+      limitBytes > 0 &&
+      keyspace.heldBytes + moreBytes > maxHeldBytes(limitBytes) + limits.overshootBytes
+    );
+  }
+
+  /**
+   * Returns the error for a write that adds `growthBytes` to the keyspace and `effectBytes` to the log; null if it
+   * fits.
+   * @param addedBytes the part of `growthBytes` that is already in the arena.
+   */
+  writeError(growthBytes: number, effectBytes: number, addedBytes: number): string | null {
+    const { keyspace, limits, settings } = this.#host;
+    const moreBytes = growthBytes - addedBytes;
+    const recordBytes = keyspace.effects.length + effectBytes;
+    if (recordBytes > limits.writeBytes) {
+      const limitBytes = this.#withUnused(limits.writeBytes, RECORD_SHARE, moreBytes);
+      if (recordBytes > limitBytes) return MEMORY_ERRORS.write(limitBytes);
+    }
+    const { maxmemoryBytes, residentLimitBytes } = settings;
+    if (growthBytes < SMALL_BYTES || maxmemoryBytes === 0) return null;
+    if (keyspace.memoryBytes + moreBytes > maxmemoryBytes + limits.overshootBytes)
+      return MEMORY_ERRORS.growth(growthBytes, maxmemoryBytes);
+    const fits = moreBytes <= this.remainingGrowthBytes && !this.holdsTooMuch(moreBytes);
+    return fits ? null : MEMORY_ERRORS.growth(growthBytes, residentLimitBytes);
+  }
+
+  /** Returns the error for a write in a transaction whose earlier writes have used up the budget; otherwise null. */
+  unitError(takesMemory: boolean): string | null {
+    return takesMemory && this.holdsTooMuch() ? ERRORS.outOfMemory : this.writeError(0, 0, 0);
+  }
+
+  /** @param bufferBytes the memory of the script's effects and messages. */
+  fitsScript(bufferBytes: number, heldBytesAtStart: number): boolean {
+    const { keyspace, limits, settings } = this.#host;
+    if (bufferBytes > limits.writeBytes && bufferBytes > this.maxRecordBytes) return false;
+    const { heldBytes } = keyspace;
+    const limitBytes = settings.residentLimitBytes;
+    if (limitBytes === 0 || heldBytes <= heldBytesAtStart || heldBytes <= limitBytes) return true;
+    // `maxHeldBytes` keeps a series of allow-oom scripts from each adding its full share.
+    const baseBytes = Math.min(Math.max(heldBytesAtStart, limitBytes), maxHeldBytes(limitBytes));
+    // The other half is for the interpreter.
+    return heldBytes <= baseBytes + limits.overshootBytes / 2;
+  }
+
+  /** @param growthBytes the memory that the command's keys will take. */
+  #withUnused(guaranteedBytes: number, share: number, growthBytes = 0): number {
+    const unusedBytes = Math.max(0, this.#host.keyspace.unusedBytes - growthBytes);
+    return Math.min(MAX_BUFFER_BYTES, guaranteedBytes + Math.floor(unusedBytes * share));
+  }
+}
