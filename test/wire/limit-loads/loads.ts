@@ -163,6 +163,20 @@ export const LOADS: readonly Load[] = [
   },
   {
     ...PIPELINE,
+    maxClients: 1,
+    rows: ['Undo data'],
+    limit: 40 * MIB,
+    stores: 1.3,
+    commands: (size, key) => [
+      ...repeat(size / 100_000, () => ['RPUSH', key, { bytes: 100_000 }]),
+      ['MULTI'],
+      ['LTRIM', key, 0, 0],
+      ['MGET', ...copies(size > 40 * MIB ? 300 : 1, 'mib')],
+      ['EXEC'],
+    ],
+  },
+  {
+    ...PIPELINE,
     rows: ['Cached scripts'],
     limit: 500,
     commands: (size, key) => repeat(size, (at) => ['EVAL', `return ${at} -- ${key}${TEXT}`, 0]),

@@ -31,6 +31,8 @@ const NO_CLUSTER = 1 << SCRIPT_FLAGS.indexOf('no-cluster');
 const ALLOW_CROSS_SLOT = 1 << SCRIPT_FLAGS.indexOf('allow-cross-slot-keys');
 
 export class ScriptAdmission {
+  /** The last command was refused for its size. */
+  isTooLarge = false;
   readonly #host: ScriptAdmissionHost;
   /** Bits of {@link SCRIPT_FLAGS}. A read-only command such as EVAL_RO adds `no-writes`. */
   #flags = 0;
@@ -82,11 +84,15 @@ export class ScriptAdmission {
   /** Returns the error if the script may not run this command; otherwise null. */
   admitCommand(session: ClientState, entry: CommandEntry, args: Arguments): string | null {
     const host = this.#host;
+    this.isTooLarge = false;
     if (entry.notInScripts && !this.#isDebug(entry)) return ERRORS.notFromScript;
     const why = session.user.unrestricted ? null : whyDenied(session, entry, args);
     if (why !== null) return ERRORS.deniedToScript(why);
     const fault = checkCommand('script', host, entry, args);
-    if (fault !== null) return errorOfFault(fault, host.limits);
+    if (fault !== null) {
+      this.isTooLarge = fault !== 'reservedKey' && fault !== 'olderMembers';
+      return errorOfFault(fault, host.limits);
+    }
     if ((entry.isWrite || entry.mayReplicate) && (this.#flags & NO_WRITES) !== 0) {
       return ERRORS.readOnlyScript;
     }

@@ -396,11 +396,13 @@ export class ScriptRunner implements LuaHost {
       this.#runner.callWithin(entry, args, reply);
     } else {
       this.#host.statistics.rejected[entry.id]++;
-      reply.error(refusal);
+      const { isTooLarge } = this.#admission;
+      if (isTooLarge) reply.limitError(refusal);
+      else reply.error(refusal);
       const code = errorCode(reply.bytes, 0);
       this.#host.statistics.countError(code);
       // Redis never stops a script for OOM after its first write, so scripts are not prepared for a full disk.
-      const undoesScript = RETRIED_CODES.has(code) || refusal === ERRORS.diskFull;
+      const undoesScript = isTooLarge || RETRIED_CODES.has(code) || refusal === ERRORS.diskFull;
       if (this.#budget.hasWritten && undoesScript) this.end(refusal);
     }
     if (reply.bytes[0] === MINUS) {
