@@ -82,6 +82,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   /** This session's share of the host's total of pending reply bytes. */
   countedBytes = 0;
   waitQueue: MemoryUser['waitQueue'] = null;
+  parkedAtMs = 0;
   /** See `ColdKeys`. */
   coldWait: ColdWait | null = null;
   readonly input: Input;
@@ -348,6 +349,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
    */
   park(entry: CommandEntry, args: Arguments): Arguments {
     this.#parkedEntry = entry;
+    this.parkedAtMs ||= this.host.turnMs;
     // The arguments of a command that was parked before are already a copy.
     this.#parkedArgs = args === this.#decoder.args ? args.copy() : args;
     this.input.stop();
@@ -493,6 +495,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     }
     admitKnown(this, this.host, entry, args);
     if (!this.input.stopped) this.host.waits.delete(this);
+    if (!this.parked) this.parkedAtMs = 0;
   }
 
   /** The host has not resumed the parked command yet. */

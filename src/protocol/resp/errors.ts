@@ -464,6 +464,8 @@ export const ERRORS = {
     }[denial];
     return `NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This command is no longer allowed for the following reason: ${reason}`;
   },
+  noMemoryForRequest:
+    'OOM too little free memory for a request of this size; retry, split it or give the member more memory',
   transactionTooBig:
     'ERR Protocol error: transaction exceeds the query buffer limit (client-query-buffer-limit); split it or give the member more memory',
 } as const;

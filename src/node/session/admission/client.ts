@@ -34,9 +34,16 @@ import {
 } from './rejections.ts';
 import { checkCommand, checkForm, errorOfFault, errorOfShortage, findCommand } from './rules.ts';
 import type { Waiter } from '#node/session/connection/waits.ts';
+import { MAX_STARVED_MS } from '#node/session/connection/request-queue.ts';
+
+/** Less input than this cannot contain a request that has to wait for memory. */
+const LARGE_INPUT_BYTES = 4 * 1024 * 1024;
 
 /** A session whose command can be parked until the host lets it run. */
 interface Client extends ClientState, Waiter {
+  readonly memory: { readonly inputBytes: number };
+  /** The monotonic time at which the current command was first parked; 0 if it was not. */
+  readonly parkedAtMs: number;
   readonly input: { readonly decoder: { readonly requestBytes: number } };
   park(entry: CommandEntry, args: Arguments): unknown;
   hold(entry: CommandEntry, args: Arguments): void;
@@ -48,6 +55,7 @@ export interface AdmissionHost<S>
     Pick<Router<S>, 'routeToPrimary' | 'route'>,
     Pick<
       ShardState,
+      | 'clientMemory'
       | 'clusterMode'
       | 'formatLevel'
       | 'gate'
@@ -57,6 +65,7 @@ export interface AdmissionHost<S>
       | 'logins'
       | 'node'
       | 'search'
+      | 'turnMs'
       | 'waits'
     > {
   readonly runner: {
@@ -152,6 +161,11 @@ export function admitKnown<S extends Client>(
     session.park(entry, args);
   } else if (inMulti && !entry.runsInMulti) {
     queue(session, host, entry, args);
+  } else if (
+    session.memory.inputBytes > LARGE_INPUT_BYTES &&
+    lacksMemory(session, host, entry, args)
+  ) {
+    awaitMemory(session, host, entry, args);
   } else if (entry.withoutAuth && host.logins.defers(session, args, host.users)) {
     session.park(entry, args);
   } else if (entry.isBlockingWrite && session.hasAbandoned(entry, args)) {
@@ -162,6 +176,30 @@ export function admitKnown<S extends Client>(
     if (outcome === null) runner.run(session, entry, args);
     else if (outcome !== PARKED) refuse(session, host, entry, outcome);
   }
+}
+
+/** A request that has waited can find less free memory than when it arrived. */
+function lacksMemory<S extends Client>(
+  { transaction }: S,
+  { clientMemory }: AdmissionHost<S>,
+  entry: CommandEntry,
+  args: Arguments,
+): boolean {
+  return (entry.isExec ? transaction.bytes : args.totalBytes) > clientMemory.affordableRequestBytes;
+}
+
+function awaitMemory<S extends Client>(
+  session: S,
+  host: AdmissionHost<S>,
+  entry: CommandEntry,
+  args: Arguments,
+): void {
+  if (session.parkedAtMs > 0 && host.turnMs - session.parkedAtMs >= MAX_STARVED_MS) {
+    refuse(session, host, entry, ERRORS.noMemoryForRequest);
+    return;
+  }
+  host.waits.add(session, 'memory');
+  session.park(entry, args);
 }
 
 /**

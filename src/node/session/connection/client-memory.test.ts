@@ -205,3 +205,22 @@ test('growing buffers cause a measurement of the free memory before the next tic
   expect(measuredCount).toBe(3);
   expect(clientMemory.isOver).toBe(true);
 });
+
+test.each([
+  [100 * KIB * KIB, /^\*1/],
+  [0, /^-EXECABORT .* OOM too little free memory/],
+])('a large transaction waits for free memory, and ends with %i free bytes', (freeBytes, reply) => {
+  const host = new TestHost();
+  const { clientMemory } = host.serving;
+  host.limits = { ...host.limits, queryBufferBytes: 20 * KIB * KIB };
+  const client = host.connect();
+  client.send('MULTI');
+  client.send('SET', 'k', new Uint8Array(10 * KIB * KIB));
+  clientMemory.freeBytes = 0;
+  expect(client.send('EXEC')).toBe('');
+  expect(host.serving.waits.counts).toMatchObject({ memory: 1, shard: 0 });
+  clientMemory.freeBytes = freeBytes;
+  pass(host, 5100, () => host.member.tick());
+  expect(client.connection.take()).toMatch(reply);
+  expect(host.serving.waits.count('memory')).toBe(0);
+});

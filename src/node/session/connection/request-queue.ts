@@ -10,7 +10,7 @@ export const SMALL_REQUEST_BYTES = 8 * 1024;
 /** A slow client passes its turn on after this time, if the memory allows another unfinished request. */
 const TURN_MS = 250;
 /** A request is refused if the process has lacked the memory to run it for this long. */
-const MAX_STARVED_MS = 5000;
+export const MAX_STARVED_MS = 5000;
 /** Each resumed socket delivers a whole read before it can be paused again. */
 const RESUMED_AT_ONCE = 16;
 
