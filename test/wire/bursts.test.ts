@@ -65,6 +65,37 @@ describe.each(ROLES)('at the %s', { timeout: 120_000 }, (role) => {
     expect(await client.call('HSTRLEN', 'hash', 'field')).toBe(':5000');
   });
 
+  test('a script reads and deletes a list of 40 MB', async () => {
+    const client = await (await connectorTo(role))();
+    await client.exchange(
+      Array.from({ length: 40 }, (_, batch) =>
+        encode(
+          'RPUSH',
+          'events',
+          ...Array.from({ length: 1000 }, (__, at) => `${batch}:${at}`.padEnd(1000, 'e')),
+        ),
+      ),
+    );
+    const script =
+      "local all = redis.call('LRANGE', 'events', 0, -1) redis.call('DEL', 'events') return all";
+    expect((await client.call('EVAL', script, 0)).slice(0, 100)).toMatch(/^\*40000\r/);
+  });
+
+  test('32 clients each set a value of 5 MiB', async () => {
+    const clients = await Array.fromAsync({ length: 32 }, await connectorTo(role));
+    const request = encode('SET', 'blob', Buffer.alloc(5 << 20));
+    const replies = await Promise.all(clients.map((client) => client.exchange([request])));
+    expect(new Set(replies.map(({ head }) => head))).toEqual(new Set(['+OK']));
+    await clients[0].call('DEL', 'blob');
+  });
+
+  test('a transaction of 45 MB runs', async () => {
+    const client = await (await connectorTo(role))();
+    const pushes = Buffer.concat(Array(1000).fill(encode('RPUSH', 'jobs', 'j'.repeat(1000))));
+    await client.send([encode('MULTI'), ...Array(45).fill(pushes), encode('EXEC')]);
+    expect((await client.exchange([encode('DEL', 'jobs')])).tail).toMatch(/:45000\r\n:1$/);
+  });
+
   test('a script deletes 150,000 keys', async () => {
     const client = await (await connectorTo(role))();
     const prefix = 'a-queue-with-a-long-name:';

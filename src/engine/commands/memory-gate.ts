@@ -12,9 +12,13 @@ import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
 const MAX_BUFFER_BYTES = 1 << 30;
 /** Admission's check of `maxmemory` is enough for a command that adds less than this. */
 const SMALL_BYTES = 64 * 1024;
+/** An interpreter borrows in steps, and stays far below its 2 GiB of addresses. */
+const LUA_STEP_BYTES = 4 * 1024 * 1024;
+const MAX_LUA_BYTES = 256 * 1024 * 1024;
 /** Each share allows for the copies that exist while buffers grow and their content is stored, logged or sent. */
 const RECORD_SHARE = 1 / 3;
 const REQUEST_SHARE = 1 / 5;
+const LUA_SHARE = 1 / 4;
 const REPLY_SHARE = 3 / 4;
 
 export interface MemoryGateHost {
@@ -66,6 +70,13 @@ export class MemoryGate {
   /** The amount by which a request may exceed its guaranteed limit. */
   get spareRequestBytes(): number {
     return this.#withUnused(0, REQUEST_SHARE);
+  }
+
+  /** The same for the interpreter of a running script. */
+  get spareLuaBytes(): number {
+    const affordableBytes = this.#host.clientMemory.affordableReplyBytes * LUA_SHARE;
+    const bytes = Math.min(this.#withUnused(0, LUA_SHARE), affordableBytes, MAX_LUA_BYTES);
+    return Math.floor(bytes / LUA_STEP_BYTES) * LUA_STEP_BYTES;
   }
 
   maxReplyBytes(guaranteedBytes: number): number {

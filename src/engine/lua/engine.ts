@@ -88,6 +88,7 @@ interface Exports {
   border(): number;
   used(): number;
   start(identityLength: number, limit: number): number;
+  borrow(bytes: number): void;
   compile(sourceLength: number, nameLength: number): number;
   load(sourceLength: number): number;
   forget(handle: number): void;
@@ -119,6 +120,7 @@ export class LuaEngine {
   /** True if the host's `check` has not been called since the script resumed. */
   #hasResumed = false;
   #registered: LuaFunction[] = [];
+  #borrowedBytes = 0;
   /** The memory limit for all scripts together. */
   readonly limitBytes: number;
   readonly #host: LuaHost;
@@ -174,6 +176,12 @@ export class LuaEngine {
     this.#put(identity, 0);
     const stage = this.#lua.start(identity.length, options.limitBytes);
     invariant(stage === 0, `Lua failed to start at stage ${stage}`);
+  }
+
+  /** Lets the following runs exceed {@link limitBytes} by this much. */
+  borrow(bytes: number): void {
+    if (bytes !== this.#borrowedBytes) this.#lua.borrow(bytes);
+    this.#borrowedBytes = bytes;
   }
 
   /** Bytes that Lua holds; its memory, `bytes.length`, is larger. */

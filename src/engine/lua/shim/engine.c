@@ -38,6 +38,8 @@ static Given given_keys = {.name = "KEYS"}, given_others = {.name = "ARGV"};
 
 static size_t heap_used;
 static size_t heap_limit;
+/* A run may exceed the limit by this much. Compiled code may not, because it stays. */
+static size_t borrowed;
 size_t allowed = SIZE_MAX;
 static size_t pressure = SIZE_MAX; /* Usage above this triggers an immediate collection. */
 static int collecting;
@@ -53,7 +55,8 @@ static void collect_soon(void) {
     lua->GCthreshold = 0;
     lua->gcstepmul = 0; /* The step runs until the cycle ends. */
   } else if (lua->GCthreshold != 0) {
-    size_t left = heap_used < heap_limit ? heap_limit - heap_used : 0;
+    size_t limit = heap_limit + (current.running ? borrowed : 0);
+    size_t left = heap_used < limit ? limit - heap_used : 0;
     pressure = heap_used + (left / 2 > heap_limit / 16 ? left / 2 : heap_limit / 16);
     lua->gcstepmul = LUAI_GCMUL;
     collecting = 0;
@@ -368,9 +371,14 @@ EXPORT(run) int run(int handle, int keys, int others, int protocol) {
   running_handle = handle;
   running_protocol = protocol;
   current = (Run){.running = 1, .protocol = 2};
-  allowed = heap_limit + (heap_used > before ? heap_used - before : 0);
+  allowed = heap_limit + borrowed + (heap_used > before ? heap_used - before : 0);
   trim_border();
   return proceed(is_function ? 2 : 0);
+}
+
+EXPORT(borrow) void borrow(size_t bytes) {
+  borrowed = bytes;
+  if (pressure > heap_limit / 2) pressure = heap_limit / 2;
 }
 
 /* Resumes the paused run, unless the host kills it. */

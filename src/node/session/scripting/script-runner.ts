@@ -105,6 +105,8 @@ export class ScriptRunner implements LuaHost {
   /** A script has left much memory for the garbage collector. */
   #leftGarbage = false;
   #engineBytesAtStart = 0;
+  /** The unused memory that a script may borrow, as of the last tick. */
+  #spareBytes = 0;
   /** The error that the script is being ended with; null while it may continue. */
   #endedWith: string | null = null;
   /** SCRIPT KILL or FUNCTION KILL has set {@link #endedWith}. */
@@ -150,7 +152,9 @@ export class ScriptRunner implements LuaHost {
   /** Call on each tick of the member. */
   ticked(): void {
     this.#budget.ticked();
-    this.reply.maxBytes = Math.min(this.limitBytes, this.#host.limits.replyBytes);
+    this.#spareBytes = this.#host.node.memory.spareLuaBytes;
+    this.reply.maxBytes =
+      Math.min(this.limitBytes, this.#host.limits.replyBytes) + this.#spareBytes;
     this.#collectGarbage();
   }
 
@@ -207,6 +211,8 @@ export class ScriptRunner implements LuaHost {
     this.#mayPause = !session.inTransaction;
     this.#pushesBefore = session.inTransaction ? this.#host.pushes.undecidedCount : 0;
     this.#engineBytesAtStart = call.engine.bytes.length;
+    // The interpreter of functions keeps its memory, so it borrows none.
+    if (called === null) call.engine.borrow(this.#spareBytes);
     this.#budget.start();
     this.#savepoint.set();
     this.#execute(call, args, firstKey, keys);
@@ -409,7 +415,7 @@ export class ScriptRunner implements LuaHost {
       this.#lastError = reply.bytes.slice(0, Math.min(reply.length - 2, LARGE_REPLY_BYTES));
     }
     const isLarge = reply.length > LARGE_REPLY_BYTES;
-    if (reply.overflowed || (isLarge && reply.length > this.limitBytes)) {
+    if (reply.overflowed || (isLarge && reply.length > this.limitBytes + this.#spareBytes)) {
       reply.clear();
       reply.limitError(ERRORS.replyTooLargeForScript);
       if (this.#budget.hasWritten) this.end(ERRORS.replyTooLargeForScript);
