@@ -2,7 +2,7 @@
  * Repeats the safety gate just before its actions run, with evidence that is read without a cache. The plan has passed
  * the same gate on the caches, so a refusal here is rare, and a blocked step causes no requests.
  */
-import { LABELS, podName } from '#api/names.ts';
+import { LABELS, podName, identityConfigMapName } from '#api/names.ts';
 import { keyOf, type KubeObject, stringAt, controllerOf } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import {
@@ -26,6 +26,7 @@ import {
 } from '#operator/controllers/memorycluster/storage/claims.ts';
 import { evidenceOf } from './evidence.ts';
 import { refusalOf, stepsOf } from './steps.ts';
+import { parseMemberName } from '#control/topology/members.ts';
 
 type Tools = Pick<ObserveTools, 'env' | 'inventory' | 'members' | 'release'>;
 
@@ -86,7 +87,7 @@ export async function currentClaims(
 }
 
 async function withCurrentMembers(
-  { env, members, release }: Tools,
+  { env, inventory, members, release }: Tools,
   observed: Observed,
 ): Promise<Observed> {
   const { name, namespace = '' } = observed.object.metadata;
@@ -106,6 +107,18 @@ async function withCurrentMembers(
   }
   const statuses = await members.poll(keyOf(observed.object), polled, release);
   const live = new Map([...(await list('ConfigMap')), ...observed.live]);
+  // A record can lose its labels before a cache has seen it.
+  for (const shard of new Set(
+    polled.flatMap((member) => parseMemberName(member.name)?.shard ?? []),
+  )) {
+    const record = identityConfigMapName(name, shard);
+    const found = live.has(`ConfigMap/${record}`)
+      ? undefined
+      : await env.client.find('ConfigMap', namespace, record);
+    if (found === undefined) continue;
+    live.set(`ConfigMap/${record}`, found);
+    inventory.forget(keyOf(observed.object));
+  }
   const secretName = stringAt(observed.object, 'spec', 'storage', 'encryption', 'secretName');
   env.secrets.forget(namespace, secretName);
   return {
