@@ -82,6 +82,13 @@ export class Inventory {
     const { name, namespace = '', uid = '' } = cluster.metadata;
     for (const [key, claim] of await readClaims(client, cluster))
       if (!live.has(key)) live.set(key, claim);
+    // A restored StatefulSet of a removed member has no claim that would lead to it.
+    const unlabeled = client.pages('StatefulSet', namespace, {
+      labelSelector: `!${LABELS.cluster}`,
+    });
+    for await (const { items } of unlabeled) {
+      for (const [key, set] of byKey(items.filter(ownedBy(uid)))) live.set(key, trimmed(set));
+    }
     const members = claimsOf({ live }).flatMap((claim) => memberOf(claim.metadata.name) ?? []);
     const names = {
       StatefulSet: new Set(members.map((member) => member.name)),
