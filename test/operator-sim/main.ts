@@ -13,6 +13,7 @@ const { values, positionals } = parseArgs({
     seeds: { type: 'string', default: '100' },
     seconds: { type: 'string', default: 'Infinity' },
     mutant: { type: 'string', default: '' },
+    without: { type: 'string', default: '' },
     trace: { type: 'boolean', default: false },
   },
 });
@@ -32,6 +33,8 @@ KubeConfig.prototype.loadFromDefault = function (this: KubeConfig) {
   );
 };
 const { runSeed } = await import('./run.ts');
+const { fieldNames } = await import('./spec-changes.ts');
+for (const name of values.without.split(',')) fieldNames.delete(name);
 
 const range = Array.from({ length: Number(values.seeds) }, (_, at) => Number(values.seed) + at);
 const seeds = positionals.length > 0 ? positionals.map(Number) : range;

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { sourcesOf } from '../sim/plant.ts';
 import { MUTANTS } from './mutants.ts';
 import { simulate } from './spawn.ts';
+import { fieldNames } from './spec-changes.ts';
 
 const SEED = process.env.SEED ?? '1';
 
@@ -11,14 +12,24 @@ test(`the operator keeps its rules under generated mistakes (SEED=${SEED})`, asy
   expect(output).toMatch(/^first seed: \d+\n[1-9]\d* seeds, 0 with violations/);
 }, 300_000);
 
+const NEWER_FIELDS = ['maxConnections', 'electionTimeoutMs', 'maxStallMs'];
+
+test('NEWER_FIELDS has every field that would change the runs of the seeds below', () => {
+  expect(fieldNames.difference(new Set(NEWER_FIELDS)).size).toBe(50);
+});
+
 test.for([
   [60_300_151, 'the claims of a new cluster are deleted while its image is mistyped'],
   [60_300_457, 'a paused cluster loses every object with its ID, and its claims are deleted'],
   [60_304_752, 'a claim with a mistyped StorageClass is restored with its namespace'],
   [60_305_085, 'a standby gets more shards at the moment of its formation'],
   [60_306_291, 'the status of a Snapshot is not written after its job has started'],
+  [70_103_302, 'the StatefulSet of a removed member is restored and loses its label'],
+  [70_105_048, 'a new record loses its labels, and its shard is removed'],
 ] as const)('seed %i keeps the rules: %s', { timeout: 300_000 }, async ([seed]) => {
-  expect(await simulate(seed)).toContain('1 seeds, 0 with violations');
+  expect(await simulate('--without', NEWER_FIELDS.join(), seed)).toContain(
+    '1 seeds, 0 with violations',
+  );
 });
 
 test('a seed repeats its run, whichever seeds came before it', async () => {

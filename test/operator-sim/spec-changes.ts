@@ -63,8 +63,11 @@ const FREQUENT = [
 
 const { properties: FIELDS = {} } = SPEC;
 
+/** The fields that a run changes. A seed repeats its run only with the same ones. */
+export const fieldNames = new Set(Object.keys(FIELDS));
+
 export function chooseField(): string {
-  return pick(chance(0.65) ? FREQUENT : Object.keys(FIELDS));
+  return pick(chance(0.65) ? FREQUENT : [...fieldNames]);
 }
 
 /** Returns a merge patch for one field of the spec. */
