@@ -149,7 +149,8 @@ test('a blocked client is read further, so that its disconnect is seen, unless c
   client.send('blpop', 'list', '0');
   client.send('echo', 'x'.repeat(2_000_000));
   expect(client.connection.paused).toBe(false);
-  host.serving.clientMemory.isInputTight = true;
+  host.serving.budget = { ...host.serving.budget, clientBytes: 200_000 };
+  host.serving.clientMemory.refresh();
   client.send('ping');
   expect(client.connection.paused).toBe(true);
 });

@@ -296,8 +296,9 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   get holdup(): Holdup {
     if (this.authRequired) return 'anonymous';
     const { input } = this;
-    if (this.connection.bufferedBytes > 0 || this.hasPending)
+    if (this.connection.bufferedBytes > 0)
       return this.lastWrite === this.#answeredWrite ? 'client' : 'writeReply';
+    if (this.hasPending) return 'member';
     return (input.stopped || input.awaitsMemory) && this.blockedEntry === null
       ? 'member'
       : 'client';

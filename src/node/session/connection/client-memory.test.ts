@@ -50,7 +50,7 @@ test('after two seconds the largest stalled client is closed, and counts until i
   const [small, large] = [slowReader(host, 400 * KIB), slowReader(host, 500 * KIB)];
   pass(host, 2000);
   expect(large.connection.state).toBe('open');
-  pass(host, 20);
+  pass(host, 40);
   expect([small.connection.state, large.connection.state]).toEqual(['open', 'destroyed']);
   expect([clientMemory.evictedCount, clientMemory.isOver]).toEqual([1, true]);
   large.session.closed();
@@ -90,6 +90,35 @@ test('if buffers grow above the limit, clients are closed at once, those with NO
     'destroyed',
     'destroyed',
   ]);
+});
+
+test('a client whose reply waits for its commit has not stalled', () => {
+  const host = smallHost();
+  const client = host.connect();
+  client.send('SETRANGE', 'k', 900 * KIB, 'v');
+  host.durable = true;
+  client.send('GETDEL', 'k');
+  pass(host, 20_000);
+  expect(host.serving.clientMemory.isOver).toBe(true);
+  host.commit();
+  expect(client.connection.take().length).toBeGreaterThan(900 * KIB);
+});
+
+test('input that a pause holds closes no client, and a new connection can end the pause', () => {
+  const host = smallHost();
+  const [late, ...writers] = Array.from({ length: 40 }, () => host.connect());
+  const set = request('SET', 'k', new Uint8Array(30 * KIB));
+  late.send('CLIENT', 'PAUSE', 60_000, 'WRITE');
+  for (const writer of writers) if (!writer.connection.paused) writer.raw(set);
+  pass(host, 20_000);
+  const administrator = host.connect();
+  expect([late.connection.paused, administrator.connection.paused]).toEqual([true, false]);
+  // A tunnel still delivers what was sent before the pause.
+  late.raw(set.subarray(0, 20 * KIB));
+  administrator.send('CLIENT', 'UNPAUSE');
+  pass(host, 100);
+  expect([late, ...writers].filter(({ connection }) => connection.paused)).toHaveLength(0);
+  expect(host.serving.clientMemory.evictedCount).toBe(0);
 });
 
 const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);

@@ -13,7 +13,7 @@
  *    is read.
  * 4. While any client waits for memory, the stalled connections with the largest buffers are closed (stalls.ts).
  * 5. The largest are closed even if they make progress if the buffers keep growing or the process runs out of memory.
- *    After step 3 has held all clients for 8 s, the same applies to connections that lose no reply of a write.
+ *    After step 3 has held all clients for 8 s, the same applies to slow clients that lose no reply of a write.
  *
  * Invariant: a connection is counted until its socket is closed, because the socket holds its unsent output.
  */
@@ -30,8 +30,9 @@ export const SESSION_BYTES = 6 * KIB;
 /** How long all clients wait while no buffer is freed. */
 const MAX_STANDSTILL_MS = 8000;
 /** A longer time between two checks is a pause of the member, in which no client could make progress. */
-const MAX_CHECK_MS = 25;
-const MIN_CHECK_MS = 5;
+const MAX_CHECK_MS = 40;
+/** A check visits every connection that has buffers. */
+const MIN_CHECK_MS = 20;
 /** The part of the limit up to which a slow request lets another one begin. */
 const ANOTHER_REQUEST_SHARE = 3 / 4;
 /** Eviction frees a little more than necessary. */
@@ -88,8 +89,10 @@ export class ClientMemory {
   readonly #waits: Waits;
   readonly #all = new Set<MemoryShare>();
   readonly #stalls = new Stalls();
-  /** No new request is read. */
+  /** No new request is read, except on new connections, so that an administrator can end the cause. */
   #isInputFull = false;
+  /** Those have used up their margin too. */
+  #pausesNewClients = false;
   #inputBytes = 0;
   readonly #limits: () => ClientMemoryLimits;
   readonly #counted: MemoryShare[] = [];
@@ -163,6 +166,11 @@ export class ClientMemory {
     return Math.max(MIN_BUFFER_BYTES, Math.floor(this.freeBytes / REPLY_COPIES));
   }
 
+  /** Waiting connections may buffer more than one read. */
+  get mayReadAhead(): boolean {
+    return this.#bufferBytes * 4 <= this.#bufferLimitBytes;
+  }
+
   /** True if the buffers can grow by this much and still leave space for the commands of other clients. */
   mayGrowBy(bytes: number): boolean {
     return this.#bufferBytes + bytes <= this.#bufferLimitBytes * (1 - INPUT_MARGIN);
@@ -181,7 +189,7 @@ export class ClientMemory {
     this.#fixedBytes += fixedBytes;
     const share = new MemoryShare(this, user, fixedBytes);
     this.#all.add(share);
-    if (this.#isInputFull) user.input?.setAwaitsMemory(true);
+    if (this.#pausesNewClients) user.input?.setAwaitsMemory(true);
     return share;
   }
 
@@ -224,7 +232,7 @@ export class ClientMemory {
     }
     this.#standstillMs += elapsedMs;
     if (this.#standstillMs >= MAX_STANDSTILL_MS)
-      this.#evictLargest(this.#large.filter(({ user }) => user.holdup !== 'writeReply'));
+      this.#evictLargest(this.#large.filter(({ user }) => user.holdup === 'client'));
   }
 
   /** Lets waiting connections continue for as long as memory is available. */
@@ -258,6 +266,10 @@ export class ClientMemory {
     const inputBytes = this.#inputBytes - (this.#bufferBytes - limitedBytes);
     const excessBytes = Math.min(inputBytes, limitedBytes - this.#bufferLimitBytes);
     if (!this.#isInputFull && excessBytes > this.#marginBytes / 4) this.#setInputFull(true);
+    if (!this.#pausesNewClients && excessBytes > this.#marginBytes) {
+      this.#pausesNewClients = true;
+      this.#setInputFull(true);
+    }
     if (limitedBytes - this.#evictedBytes > this.#ceilingBytes) this.#evictLargest(this.#counted);
   }
 
@@ -300,6 +312,7 @@ export class ClientMemory {
   /** Requests that have begun continue, because only their end frees their memory. */
   #setInputFull(isFull: boolean): void {
     this.#isInputFull = isFull;
+    this.#pausesNewClients &&= isFull;
     for (const share of this.#all) {
       if (!this.requests.has(share))
         share.user.input?.setAwaitsMemory(isFull && share.inputBytes <= UNCOUNTED_BYTES);
@@ -368,7 +381,7 @@ export class ClientMemory {
     const sizeOf = ({ countedBytes, user }: MemoryShare): number =>
       countedBytes + (user.unreadPushBytes ?? 0);
     const rankOf = ({ user }: MemoryShare): number =>
-      2 * Number(user.noEvict) + Number(user.holdup === 'writeReply');
+      2 * Number(user.noEvict) + Number(user.holdup === 'writeReply' || user.holdup === 'member');
     let leftBytes = excessBytes - this.#evictedBytes;
     for (const share of shares.toSorted((a, b) => rankOf(a) - rankOf(b) || sizeOf(b) - sizeOf(a))) {
       if (leftBytes <= 0) return;

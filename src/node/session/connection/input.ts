@@ -9,12 +9,12 @@ import type { ClientConnection } from './connection.ts';
 import type { MemoryShare } from './memory-share.ts';
 import { SMALL_REQUEST_BYTES } from './request-queue.ts';
 
-/** A waiting connection may always buffer this much before its socket is paused. */
+/** The size of one read from a socket. */
 const MIN_READ_AHEAD_BYTES = 64 * 1024;
 
 type InputMemory = Pick<
   ClientMemory,
-  'isInputTight' | 'mayGrowBy' | 'requests' | 'spareRequestBytes'
+  'mayGrowBy' | 'mayReadAhead' | 'requests' | 'spareRequestBytes'
 >;
 
 export class Input {
@@ -55,8 +55,10 @@ export class Input {
    * before it, and some clients write a whole pipeline before they read a reply.
    */
   wait(): void {
-    const maxBytes = this.#memory.isInputTight ? 0 : this.#readAheadBytes;
-    if (this.decoder.heldBytes > Math.max(maxBytes, MIN_READ_AHEAD_BYTES) && !this.#mayBorrow) {
+    const maxBytes = this.#memory.mayReadAhead
+      ? Math.max(this.#readAheadBytes, MIN_READ_AHEAD_BYTES)
+      : SMALL_REQUEST_BYTES;
+    if (this.decoder.heldBytes > maxBytes && !this.#mayBorrow) {
       this.stop();
       return;
     }

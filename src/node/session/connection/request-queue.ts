@@ -50,12 +50,14 @@ export class RequestQueue {
   admit(share: MemoryShare, bytes: number): boolean {
     if (share !== this.current && !this.#memory.isInputTight) return true;
     if (this.#queued.size === 0) this.current ??= share;
-    if (share !== this.current) this.#queued.add(share);
-    else if (bytes <= this.#memory.affordableRequestBytes) return true;
-    else if (this.#starvedMs >= MAX_STARVED_MS) return false;
-    else this.#starvedBytes = bytes;
-    share.user.input?.setAwaitsMemory(true);
-    return true;
+    const hasTurn = share === this.current;
+    const fits = bytes <= this.#memory.affordableRequestBytes;
+    const isRefused = hasTurn && !fits && this.#starvedMs >= MAX_STARVED_MS;
+    if (hasTurn) this.#starvedBytes = fits || isRefused ? 0 : bytes;
+    else this.#queued.add(share);
+    // The account may have paused the socket before this input arrived, and leaves it to this queue from now on.
+    share.user.input?.setAwaitsMemory(!hasTurn || this.#starvedBytes > 0);
+    return !isRefused;
   }
 
   /** Call it when the connection's request has run or was discarded. */

@@ -11,7 +11,7 @@ const TIMEOUT_FACTORS: Readonly<Record<Holdup, number>> = {
   member: Number.POSITIVE_INFINITY,
 };
 /** Each eviction halves the timeout for a while, so that a series of stalled clients cannot prolong the wait. */
-const MIN_TIMEOUT_MS = 30;
+const MIN_TIMEOUT_MS = 50;
 const SHORTENED_FOR_MS = 10_000;
 
 export class Stalls {
