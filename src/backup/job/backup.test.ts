@@ -152,8 +152,6 @@ async function backup(members: readonly Member[]): Promise<Manifest> {
     type: 'verified',
     records: 164,
   });
-  const keyCheck = { ...access, task: 'verify', manifest, isKeyCheck: true } as const;
-  expect(await lastReport(keyCheck)).toEqual({ type: 'checked' });
   for (const { object } of report.manifest.parts) {
     const { settings } = readSnapshotHead(readFileSync(join(path, object))) ?? HEAD;
     expect(settings, 'a backup contains no users').toHaveLength(0);

@@ -36,7 +36,7 @@ export class EncryptedStore implements Store {
     this.#keys = keys;
     this.location = inner.location;
     this.keyId = keys.currentId;
-    this.keyFingerprint = keys.currentFingerprint;
+    this.keyFingerprint = keys.fingerprints[0];
   }
 
   async create(name: string, size: ObjectSize, content: AsyncIterable<Uint8Array>): Promise<void> {

@@ -9,7 +9,8 @@ export interface Keys {
   readonly file: string;
   /** ID of the key that encrypts new objects. */
   readonly currentId: string;
-  readonly currentFingerprint: string;
+  /** The current key comes first. */
+  readonly fingerprints: readonly string[];
   readonly byId: ReadonlyMap<string, KeyObject>;
 }
 
@@ -25,7 +26,7 @@ export async function readKeys(file: string): Promise<Keys> {
   return {
     file,
     currentId: lines[0].id,
-    currentFingerprint: fingerprintsIn(content)[0],
+    fingerprints: fingerprintsIn(content),
     byId: new Map(keys),
   };
 }

@@ -26,7 +26,7 @@ export function findKey(
   now: string,
 ): Step {
   const before = status?.conditions.find(({ type }) => type === 'Ready');
-  const ready = before?.reason === 'KeyMissing' ? keyMissing(before.message) : COMPLETE;
+  const ready = before?.status === 'False' ? unreadable(before.reason, before.message) : COMPLETE;
   const { backups, manifest = '' } = status ?? {};
   if (backups === undefined || keys.length === 0) return { ready, dismiss: true };
   switch (backupJob.state) {
@@ -36,17 +36,23 @@ export function findKey(
     }
     case 'busy':
       return { ready, requeueAfterMs: BUSY_MS };
-    case 'done':
-    case 'speechless':
+    case 'done': {
+      const { result } = backupJob;
+      // The Secret may have changed since the job started.
+      const used = result.type === 'checked' ? result.keys : undefined;
+      if (used === undefined) return { ready, dismiss: true };
       return {
         ready: COMPLETE,
-        fields: { encryptionKey: keys.join(' ') },
+        fields: { encryptionKey: used.join(' ') },
         requeueAfterMs: SOON_MS,
       };
+    }
+    case 'speechless':
+      return { ready, dismiss: true };
     case 'failed': {
       const { code, message, endedAt } = backupJob;
       return {
-        ready: code === 'Denied' || code === 'Damaged' ? keyMissing(message) : ready,
+        ready: unreadable(code, message),
         dismiss: Date.parse(now) - Date.parse(endedAt) >= RETRY_MS,
       };
     }
@@ -55,8 +61,8 @@ export function findKey(
   }
 }
 
-function keyMissing(message: string): Step['ready'] {
-  return { status: 'False', reason: 'KeyMissing', message };
+function unreadable(code: string | undefined, message: string): Step['ready'] {
+  return { status: 'False', reason: code === 'KeyMissing' ? code : 'Retrying', message };
 }
 
 /** @param available the fingerprints of the keys in the Secret. */
@@ -81,7 +87,7 @@ export function withKeyCheck(step: Step, snapshot: Snapshot, available: readonly
       ? 'that encrypted the backup: add that key, or delete the Snapshot'
       : 'that may have encrypted the backup: add that key, or verify the backup again';
   const message = `Secret ${keySecretOf(snapshot)} lacks the key${ids.slice(0, 5).join(' or')} ${fault}`;
-  return { ...checked, ready: keyMissing(message) };
+  return { ...checked, ready: unreadable('KeyMissing', message) };
 }
 
 /** Returns the keys that the backup may need. A job of 0.2.0 records only an ID. */

@@ -205,7 +205,8 @@ export type Report =
       readonly leftOut: readonly string[];
     }
   | { readonly type: 'verified'; readonly records: number; readonly sizeBytes: number }
-  | { readonly type: 'checked' }
+  /** After a key check, `keys` has the fingerprints of the job's keys. */
+  | { readonly type: 'checked'; readonly keys?: readonly string[] }
   | { readonly type: 'removed' }
   | {
       readonly type: 'exported';

@@ -439,7 +439,7 @@ test.for([
     );
     let [keys, before] = [['a:11'], 'Complete'];
     for (let step = 0; step < 100; step++) {
-      const backupJob = { state: 'done', result: { type: 'checked' } } as const;
+      const backupJob = { state: 'done', result: { type: 'checked', keys } } as const;
       const planned = planSnapshot({ ...observed({ status, backupJob }), keys }, LATER);
       const reason = sufficient.some((key) => keys.includes(key)) ? 'Complete' : 'KeyMissing';
       expect(condition(planned, 'Ready')).toContain(reason);
@@ -487,10 +487,13 @@ test('a Snapshot that recorded no key needs every key of the Secret until it is 
   expect(readyWith([])).toContain('KeyMissing');
   const { send } = planSnapshot({ ...observed({ status }), keys: ['c:33'] }, LATER);
   expect(send?.task).toMatchObject({ task: 'verify', isKeyCheck: true });
-  const denied = { state: 'failed', code: 'Denied', message: 'no key b', endedAt: LATER };
+  const denied = { state: 'failed', code: 'KeyMissing', message: 'no key b', endedAt: LATER };
+  expect(readyWith(['c:33'], { backupJob: { ...denied, code: 'Denied' } })).toContain(
+    'False Retrying',
+  );
   expect(readyWith(['c:33'], { backupJob: denied })).toContain('no key b');
   expect(readyWith(['a:11', 'b:22'])).toContain('KeyMissing');
-  const checked = { state: 'done', result: { type: 'checked' } };
+  const checked = { state: 'done', result: { type: 'checked', keys: ['a:11', 'b:22'] } };
   expect(readyWith(['a:11', 'b:22'], { backupJob: checked })).toContain('Complete');
   expect(status.verifiedAt).toBeUndefined();
   expect(readyWith(['a:11'])).toContain('lacks the key b that may have encrypted');
