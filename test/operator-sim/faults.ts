@@ -151,6 +151,9 @@ export class Faults {
       const copies = copiesOf(world, shard);
       if (!copies.includes(disk) && isUnused(claimOf(world, disk))) return true;
       if (copies.length < shard.log.voters.length) return false;
+      // A voter whose volume is being replaced is already missing.
+      if (copies.some((copy) => copy !== disk && !copy.isOpen && isUnused(claimOf(world, copy))))
+        return false;
       return (
         copies.every((copy) => keepsRunning(world, copy)) ||
         (disks.length === 1 && this.#mayStopPods)
