@@ -40,6 +40,7 @@ function pass(host: TestHost, durationMs: number, step?: () => void): void {
   for (let left = durationMs; left > 0; left -= 10) {
     step?.();
     host.nowMs += 10;
+    host.member.tick();
     host.turn();
   }
 }
@@ -59,24 +60,58 @@ test('after two seconds the largest stalled client is closed, and counts until i
   expect(clientMemory.usedBytes).toBe(0);
 });
 
-test.each([
-  ['GET', 'destroyed'],
-  ['INCR', 'open'],
-])(
-  'a client that slowly reads the reply of %s and holds all others is %s after eight seconds',
-  (command, state) => {
+/** A client whose socket holds this much memory for the reply of its command. */
+function readerOf(host: TestHost, command: string, bytes: number): TestClient {
+  const client = host.connect();
+  client.send(command, 'k');
+  Object.assign(client.connection, { bufferedBytes: bytes, memoryBytes: bytes });
+  client.session.memory.update();
+  return client;
+}
+
+test.each(['GET', 'INCR'])(
+  'a slow reader of %s stays connected, and holds other commands for five seconds',
+  (command) => {
     const host = smallHost();
-    const client = host.connect();
-    client.send(command, 'k');
-    Object.assign(client.connection, { bufferedBytes: 3000 * KIB, memoryBytes: 3000 * KIB });
-    client.session.memory.update();
-    const read = () => (client.connection.bufferedBytes -= KIB);
-    pass(host, 7900, read);
-    expect(client.connection.state).toBe('open');
+    host.serving.budget = { ...host.serving.budget, replyBytes: 4000 * KIB };
+    const other = host.connect();
+    other.send('SETRANGE', 'large', 3000 * KIB, 'v');
+    const reader = readerOf(host, command, 4000 * KIB);
+    const read = () => (reader.connection.bufferedBytes -= KIB);
+    other.raw(Buffer.concat([request('GETDEL', 'large'), request('INCR', 'n')]));
+    pass(host, 4900, read);
+    expect(other.connection.take()).toBe('');
     pass(host, 200, read);
-    expect(client.connection.state).toBe(state);
+    expect(other.connection.take()).toMatch(/^-ERR reply exceeds .*\r\n:1\r\n$/);
+    pass(host, 20_000, read);
+    expect([reader.connection.state, other.send('INCR', 'n')]).toEqual(['open', ':2\r\n']);
+    reader.session.closed();
+    pass(host, 20);
+    expect(other.send('GETDEL', 'large').length).toBeGreaterThan(3000 * KIB);
   },
 );
+
+test('if slow readers fill the rationed memory too, only those without the reply of a write are closed', () => {
+  const host = smallHost();
+  const readers = [readerOf(host, 'INCR', 4000 * KIB)];
+  const read = () => readers.forEach(({ connection }) => void (connection.bufferedBytes -= KIB));
+  pass(host, 5100, read);
+  readers.push(readerOf(host, 'GET', 1500 * KIB));
+  pass(host, 8100, read);
+  expect(readers.map(({ connection }) => connection.state)).toEqual(['open', 'destroyed']);
+});
+
+test('a stalled reader of the reply of a write has eight seconds, also after other evictions', () => {
+  const host = smallHost();
+  const stalled = slowReader(host, 900 * KIB);
+  pass(host, 2100);
+  stalled.session.closed();
+  const { connection } = readerOf(host, 'INCR', 900 * KIB);
+  pass(host, 7900);
+  expect([stalled.connection.state, connection.state]).toEqual(['destroyed', 'open']);
+  pass(host, 200);
+  expect(connection.state).toBe('destroyed');
+});
 
 test('if buffers grow above the limit, clients are closed at once, those with NO-EVICT last', () => {
   const host = smallHost();
@@ -99,7 +134,7 @@ test('a client whose reply waits for its commit has not stalled', () => {
   host.durable = true;
   client.send('GETDEL', 'k');
   pass(host, 20_000);
-  expect(host.serving.clientMemory.isOver).toBe(true);
+  expect(host.serving.clientMemory.isContended).toBe(true);
   host.commit();
   expect(client.connection.take().length).toBeGreaterThan(900 * KIB);
 });
@@ -249,7 +284,7 @@ test.each([
   expect(client.send('EXEC')).toBe('');
   expect(host.serving.waits.counts).toMatchObject({ memory: 1, shard: 0 });
   clientMemory.freeBytes = freeBytes;
-  pass(host, 5100, () => host.member.tick());
+  pass(host, 5100);
   expect(client.connection.take()).toMatch(reply);
   expect(host.serving.waits.count('memory')).toBe(0);
 });

@@ -12,8 +12,10 @@
  * 3. Above the limit, no commands run until clients have read their replies. If input keeps growing, no new request
  *    is read.
  * 4. While any client waits for memory, the stalled connections with the largest buffers are closed (stalls.ts).
- * 5. The largest are closed even if they make progress if the buffers keep growing or the process runs out of memory.
- *    After step 3 has held all clients for 8 s, the same applies to slow clients that lose no reply of a write.
+ * 5. If slow readers prolong step 3, memory is rationed: commands run again within a small extension of the limit, and
+ *    a command with a large reply returns an error.
+ * 6. The largest connections are closed even if they make progress if the buffers keep growing or the process runs out
+ *    of memory. If the extension stays full too, the same applies to slow clients that lose no reply of a write.
  *
  * Invariant: a connection is counted until its socket is closed, because the socket holds its unsent output.
  */
@@ -27,14 +29,18 @@ const KIB = 1024;
 
 /** The fixed cost of a connection that states none. */
 export const SESSION_BYTES = 6 * KIB;
-/** How long all clients wait while no buffer is freed. */
-const MAX_STANDSTILL_MS = 8000;
+/** How long step 3 lasts before memory is rationed. */
+const MAX_OVER_MS = 5000;
+/** The largest reply then, with up to 1 MiB of other replies that share its buffer. */
+const RATIONED_REPLY_BYTES = 2 * KIB * KIB;
 /** A longer time between two checks is a pause of the member, in which no client could make progress. */
 const MAX_CHECK_MS = 40;
 /** A check visits every connection that has buffers. */
 const MIN_CHECK_MS = 20;
 /** The part of the limit up to which a slow request lets another one begin. */
 const ANOTHER_REQUEST_SHARE = 3 / 4;
+/** A buffer of this size is worth an eviction, even beside much larger ones. */
+const LARGE_BUFFER_BYTES = 64 * KIB;
 /** Eviction frees a little more than necessary. */
 const EVICTION_TARGET = 0.9;
 /** Fixed costs may take this multiple of the budget: they are idle memory, which no command copies. */
@@ -104,16 +110,19 @@ export class ClientMemory {
   #grownBytes = 0;
   // As of the last refresh.
   #bufferLimitBytes = Number.POSITIVE_INFINITY;
+  /** The limit without the extension of step 5. */
+  #ordinaryLimitBytes = Number.POSITIVE_INFINITY;
   #marginBytes = 0;
   /** Larger buffers endanger the process. */
   #safeBytes = Number.POSITIVE_INFINITY;
   #borrowedBytes = 0;
   /** The size of the buffers when they last exceeded their limit. */
   #overAtBytes = 0;
+  /** The extended limit; 0 unless memory is rationed. */
+  #rationedLimitBytes = 0;
   #checkedAtMs = 0;
-  /** How long step 3 has held all clients since the buffers had this size. */
-  #standstillMs = 0;
-  #standstillBytes = 0;
+  /** How long step 3 has held all clients without a break. */
+  #heldMs = 0;
 
   constructor(limits: () => ClientMemoryLimits, waits: Waits) {
     this.#waits = waits;
@@ -153,7 +162,7 @@ export class ClientMemory {
 
   /** {@link enforce} has work to do. */
   get isContended(): boolean {
-    return this.isOver || this.#isInputFull || this.requests.waitingCount > 0;
+    return this.#holdsAll || this.#isRationed || this.requests.waitingCount > 0;
   }
 
   /** The size of the largest received request that can run in the free memory now. */
@@ -163,6 +172,7 @@ export class ClientMemory {
 
   /** The size of the largest reply that fits in the free memory now. */
   get affordableReplyBytes(): number {
+    if (this.#isRationed) return RATIONED_REPLY_BYTES;
     return Math.max(MIN_BUFFER_BYTES, Math.floor(this.freeBytes / REPLY_COPIES));
   }
 
@@ -198,11 +208,13 @@ export class ClientMemory {
     const { clientBytes, replyBytes, unusedBytes, sharedBytes } = this.#limits();
     const fixedBytes = this.#fixedBytes + sharedBytes;
     const leftBytes = clientBytes * (FIXED_SHARE + BUFFER_SHARE) + unusedBytes - fixedBytes;
-    this.#bufferLimitBytes = Math.max(
+    const budgetBytes = Math.max(
       clientBytes * BUFFER_SHARE,
       Math.min(leftBytes, clientBytes * MAX_BUFFER_SHARE + unusedBytes),
     );
-    this.#bufferLimitBytes = Math.min(this.#bufferLimitBytes, this.#affordableBytes(replyBytes));
+    this.#ordinaryLimitBytes = Math.min(budgetBytes, this.#affordableBytes(replyBytes));
+    if (this.#limitedBytes <= this.#ordinaryLimitBytes) this.#rationedLimitBytes = 0;
+    this.#bufferLimitBytes = Math.max(this.#ordinaryLimitBytes, this.#rationedLimitBytes);
     this.#marginBytes = clientBytes * GROWTH_MARGIN;
     this.#safeBytes = Math.max(
       MIN_BUFFER_BYTES + replyBytes,
@@ -213,7 +225,7 @@ export class ClientMemory {
     this.#evaluate();
   }
 
-  /** Ends the waits that would last too long. Call it between commands, every few milliseconds. */
+  /** Ends the waits that would last too long. Call it at each tick, and then read the limits again. */
   enforce(nowMs: number): void {
     const elapsedMs = Math.min(MAX_CHECK_MS, nowMs - this.#checkedAtMs);
     if (elapsedMs < MIN_CHECK_MS) return;
@@ -225,14 +237,9 @@ export class ClientMemory {
     if (this.#isInputFull && this.#limitedBytes <= limitBytes) this.#setInputFull(false);
     this.requests.tick(elapsedMs, this.#bufferBytes <= limitBytes * ANOTHER_REQUEST_SHARE);
     this.#evictStalled(nowMs, elapsedMs);
-    if (!this.#holdsAll) return;
-    if (this.#standstillMs === 0 || this.#limitedBytes < this.#standstillBytes - KIB * KIB) {
-      this.#standstillBytes = this.#limitedBytes;
-      this.#standstillMs = 0;
-    }
-    this.#standstillMs += elapsedMs;
-    if (this.#standstillMs >= MAX_STANDSTILL_MS)
-      this.#evictLargest(this.#large.filter(({ user }) => user.holdup === 'client'));
+    if (this.#holdsAll) this.#heldMs += elapsedMs;
+    if (this.isOver && this.#heldMs >= MAX_OVER_MS && !this.#isRationed)
+      this.#rationedLimitBytes = (this.#limitedBytes + this.#ceilingBytes) / 2;
   }
 
   /** Lets waiting connections continue for as long as memory is available. */
@@ -293,13 +300,17 @@ export class ClientMemory {
     return this.#bufferBytes - (this.requests.current?.inputBytes ?? 0);
   }
 
+  get #isRationed(): boolean {
+    return this.#rationedLimitBytes > 0;
+  }
+
   get #holdsAll(): boolean {
     return this.isOver || this.#isInputFull;
   }
 
   /** The shares whose eviction would make a difference. */
   get #large(): MemoryShare[] {
-    const minBytes = this.#bufferBytes / this.#counted.length / 2;
+    const minBytes = Math.min(this.#bufferBytes / this.#counted.length / 2, LARGE_BUFFER_BYTES);
     return this.#counted.filter(({ countedBytes }) => countedBytes >= minBytes);
   }
 
@@ -322,9 +333,9 @@ export class ClientMemory {
 
   #evictStalled(nowMs: number, elapsedMs: number): void {
     const { current, waitingCount } = this.requests;
-    const stalled = this.#stalls.check(this.#counted, nowMs, elapsedMs);
+    const stalled = this.#stalls.check(this.#counted, nowMs, elapsedMs, this.#heldMs);
     const before = this.evictedCount;
-    if (this.#holdsAll) {
+    if (this.#holdsAll || this.#isRationed) {
       this.#evictLargest([...new Set(stalled).intersection(new Set(this.#large))]);
     } else if (current !== null && waitingCount > 0 && stalled.includes(current)) {
       this.#evictLargest(
@@ -371,12 +382,12 @@ export class ClientMemory {
     if (!this.isOver) this.#overAtBytes = limitedBytes;
     // With little output, running commands is the only way to free memory.
     this.isOver = this.isTight && limitedBytes > limitBytes;
-    if (!this.#holdsAll) this.#standstillMs = 0;
+    if (!this.#holdsAll) this.#heldMs = 0;
   }
 
   #evictLargest(
     shares: readonly MemoryShare[],
-    excessBytes = this.#limitedBytes - this.#bufferLimitBytes * EVICTION_TARGET,
+    excessBytes = this.#limitedBytes - this.#ordinaryLimitBytes * EVICTION_TARGET,
   ): void {
     const sizeOf = ({ countedBytes, user }: MemoryShare): number =>
       countedBytes + (user.unreadPushBytes ?? 0);

@@ -4,34 +4,51 @@ import type { Holdup, MemoryShare } from './memory-share.ts';
 /** A client must send or read this much within its timeout. */
 const PROGRESS_BYTES = 64 * 1024;
 const TIMEOUT_MS = 2000;
-const TIMEOUT_FACTORS: Readonly<Record<Holdup, number>> = {
+/** The timeouts that evictions do not shorten. */
+const FIXED_TIMEOUTS_MS: Readonly<Partial<Record<Holdup, number>>> = {
   anonymous: 0,
-  client: 1,
-  writeReply: 4,
+  writeReply: 8000,
   member: Number.POSITIVE_INFINITY,
 };
 /** Each eviction halves the timeout for a while, so that a series of stalled clients cannot prolong the wait. */
 const MIN_TIMEOUT_MS = 50;
 const SHORTENED_FOR_MS = 10_000;
 
+/** A client also counts as stalled if its slow progress has held all commands for this long. */
+const MAX_HOLD_MS = 8000;
+
+interface Progress {
+  readonly progressBytes: number;
+  idleMs: number;
+  /** How long the member has waited for the client without a break. */
+  awaitedMs: number;
+}
+
 export class Stalls {
-  readonly #seen = new Map<MemoryShare, { progressBytes: number; idleMs: number }>();
+  readonly #seen = new Map<MemoryShare, Progress>();
   #timeoutMs = TIMEOUT_MS;
   #evictedAtMs = 0;
 
-  /** Returns the stalled shares. */
-  check(shares: readonly MemoryShare[], nowMs: number, elapsedMs: number): MemoryShare[] {
+  /** Returns the stalled shares. All commands have been waiting for `heldMs`. */
+  check(
+    shares: readonly MemoryShare[],
+    nowMs: number,
+    elapsedMs: number,
+    heldMs: number,
+  ): MemoryShare[] {
     if (nowMs - this.#evictedAtMs > SHORTENED_FOR_MS) this.#timeoutMs = TIMEOUT_MS;
     return shares.filter((share) => {
       const { progressBytes = 0, holdup } = share.user;
       let seen = this.#seen.get(share);
       if (seen === undefined || Math.abs(progressBytes - seen.progressBytes) >= PROGRESS_BYTES) {
-        seen = { progressBytes, idleMs: 0 };
+        seen = { progressBytes, idleMs: 0, awaitedMs: seen?.awaitedMs ?? 0 };
         this.#seen.set(share, seen);
       } else if (holdup !== 'member') {
         seen.idleMs += elapsedMs;
       }
-      return seen.idleMs >= this.#timeoutMs * TIMEOUT_FACTORS[holdup];
+      seen.awaitedMs = holdup === 'client' ? seen.awaitedMs + elapsedMs : 0;
+      if (Math.min(seen.awaitedMs, heldMs) >= MAX_HOLD_MS) return true;
+      return seen.idleMs >= (FIXED_TIMEOUTS_MS[holdup] ?? this.#timeoutMs);
     });
   }
 

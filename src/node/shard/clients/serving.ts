@@ -211,6 +211,7 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     this.runner.ticked();
     this.runner.coldKeys?.tick(nowMs);
     this.scripts.tick();
+    if (this.clientMemory.isContended) this.clientMemory.enforce(nowMs);
     updateMemoryLimits(this);
     if (!this.gate.delaysGrowth) this.waits.release('memory');
     this.pushes.tick(nowMs);
@@ -384,7 +385,6 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     }
     this.#clocksRead = false;
     this.#updateOverload();
-    if (this.clientMemory.isContended) this.clientMemory.enforce(this.clock.monotonicMs());
     if (this.clientMemory.mayResume) this.#ports.wake();
   }
 
