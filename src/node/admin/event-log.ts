@@ -53,6 +53,11 @@ export function logMemberEvents(log: Logger): MemberEvents {
         { address },
         'closed a stalled client whose pipeline does not fit into memory; split the pipeline',
       ),
+    clientsEvicted: (count) =>
+      log.warn(
+        { count },
+        'closed clients whose buffers filled the client memory; read replies sooner or give the member more memory',
+      ),
     outdated: () =>
       log.error('the shard was recovered without this member; restarting with an empty disk'),
     userRefused: (message) => log.error({ reason: message }, 'ignoring an unsupported user'),

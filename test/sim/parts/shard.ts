@@ -383,6 +383,7 @@ export class SimShard {
           memberTooOld: (id) => this.#note(node, `${this.nameOf(id)} is too old`),
           webRequestRefused: (address) => this.#note(node, `web request from ${address}`),
           pipelineRefused: (address) => this.#note(node, `closed the stalled client ${address}`),
+          clientsEvicted: (count) => this.#note(node, `evicted ${count} clients`),
           outdated: () => this.#note(node, 'is of an earlier generation'),
           userRefused: (message) => this.#note(node, message),
         },

@@ -124,6 +124,8 @@ export class ServingHost implements ClientSide, ServingView, Clients {
   #clocksRead = false;
   /** Refused HTTP requests are logged once a minute at most. */
   readonly #webRequestLog = new RateLimit(60_000);
+  readonly #evictionLog = new RateLimit(1000);
+  #loggedEvictions = 0;
   readonly #clientTimeouts = new ClientTimeouts();
   readonly #deadlocks = new Deadlocks(({ connection }) => {
     this.statistics.queryCuts++;
@@ -212,6 +214,7 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     this.runner.coldKeys?.tick(nowMs);
     this.scripts.tick();
     if (this.clientMemory.isContended) this.clientMemory.enforce(nowMs);
+    this.#logEvictions(nowMs);
     updateMemoryLimits(this);
     if (!this.gate.delaysGrowth) this.waits.release('memory');
     this.pushes.tick(nowMs);
@@ -434,6 +437,13 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     if (this.#member.raft.leaderId !== '') return false;
     const leaderlessMs = this.#member.role.leaderlessMs(this.clock.monotonicMs());
     return leaderlessMs < this.#limits.leaderlessParkMs;
+  }
+
+  #logEvictions(nowMs: number): void {
+    const count = this.clientMemory.evictedCount - this.#loggedEvictions;
+    if (count === 0 || !this.#evictionLog.allows(nowMs)) return;
+    this.#loggedEvictions += count;
+    this.#ports.events.clientsEvicted(count);
   }
 
   #pollBlocked(): void {

@@ -30,6 +30,8 @@ export interface MemberEvents {
   webRequestRefused(address: string): void;
   /** A client was closed because its waiting input did not fit into client memory. */
   pipelineRefused(address: string): void;
+  /** Clients were closed to free client memory. */
+  clientsEvicted(count: number): void;
   /** A user was skipped because its rules name something that this version does not know. */
   userRefused(message: string): void;
 }
