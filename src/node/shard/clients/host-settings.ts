@@ -14,7 +14,6 @@ type SettingsHost = Pick<
   | 'clientMemory'
   | 'keyspace'
   | 'limits'
-  | 'maxmemoryBytes'
   | 'node'
   | 'publisher'
   | 'relays'
@@ -36,7 +35,6 @@ export function applySettings(
   const budget = memberBudget(limits, settings);
   host.budget = budget;
   host.replies.maxBytes = budget.replyBytes;
-  host.maxmemoryBytes = settings.number('maxmemory');
   keyspace.maxUndoBytes = budget.writeBytes / 2;
   keyspace.eviction.rules = evictionRules(settings);
   host.slowCommands.settingsChanged(settings);

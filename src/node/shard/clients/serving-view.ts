@@ -26,7 +26,6 @@ export interface ServingView
     UnitBoundaries {
   limits: ShardState['limits'];
   budget: MemoryBudget;
-  maxmemoryBytes: number;
   readonly settings: ServerSettings;
   readonly sessions: ReadonlyMap<number, Session>;
   readonly runner: Runner;

@@ -79,8 +79,6 @@ export class ServingHost implements ClientSide, ServingView, Clients {
   limits: ServingView['limits'];
   readonly settings: ServerSettings;
   readonly slowCommands = new SlowCommands();
-  /** `maxmemory` in bytes; 0 for none. */
-  maxmemoryBytes: number;
   readonly statistics: CommandStatistics;
   readonly aclLog = new AclLog();
   readonly logins: Logins;
@@ -147,7 +145,6 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     this.gate = new WriteGate(member, this, options);
     this.#release = new ReplyRelease(member, this);
     this.keyspace.notesHazards = this.waitsForCommit;
-    this.maxmemoryBytes = options.limits.maxmemoryBytes;
     this.settings = settingsOf(options, this.keyspace.limits);
     this.budget = memberBudget(options.limits, this.settings);
     this.limits = { ...commandLimitsOf(this.budget), ...options.sessionLimits };

@@ -34,7 +34,6 @@ export type InfoHost = Pick<
   | 'functions'
   | 'limits'
   | 'loaded'
-  | 'maxmemoryBytes'
   | 'publisher'
   | 'runner'
   | 'scripts'
@@ -120,7 +119,7 @@ export function infoOf(
       objectsFreed: keyspace.lazyFreeCounts.freed,
       peakBytes: host.rateSampler.peakBytes(keyspace.memoryBytes),
       residentBytes: processInfo.residentBytes,
-      maxmemoryBytes: host.maxmemoryBytes,
+      maxmemoryBytes: host.settings.maxmemoryBytes,
       policy: host.settings.get('maxmemory-policy'),
       systemBytes: processInfo.systemBytes,
       logBufferBytes: member.batches.inFlightBytes + keyspace.effects.length,
