@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { request, type TestClient, TestHost } from '#node/session/testing/host.ts';
 import { Prng } from '#base/prng.ts';
+import { evictionRules } from '#node/shard/eviction.ts';
 
 const KIB = 1024;
 
@@ -251,6 +252,16 @@ test('connections may borrow unused maxmemory, which keys then cannot use', () =
   host.node.settings.set('maxmemory', String(host.keyspace.heldBytes + 800 * KIB));
   fill();
   expect([host.sessions.size, clientMemory.borrowedBytes]).toEqual([333, 598 * KIB]);
+});
+
+test('connections borrow no maxmemory under an eviction policy', () => {
+  const host = smallHost();
+  const { clientMemory } = host.serving;
+  host.node.settings.set('maxmemory', String(100_000 * KIB));
+  expect(clientMemory.hasCapacityFor(50_000 * KIB)).toBe(true);
+  host.node.settings.set('maxmemory-policy', 'allkeys-lru');
+  host.keyspace.eviction.rules = evictionRules(host.serving.settings);
+  expect(clientMemory.hasCapacityFor(50_000 * KIB)).toBe(false);
 });
 
 test('growing buffers cause a measurement of the free memory before the next tick', () => {

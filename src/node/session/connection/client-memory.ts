@@ -74,6 +74,8 @@ export interface ClientMemoryLimits {
   readonly replyBytes: number;
   /** The part of `maxmemory` that holds no data. */
   readonly unusedBytes: number;
+  /** The eviction policy would pay for borrowed memory with keys, so connections borrow none. */
+  readonly evictsKeys?: boolean;
   /** Subscriptions and tracked keys. */
   readonly sharedBytes: number;
 }
@@ -188,10 +190,10 @@ export class ClientMemory {
 
   /** Do more connections with these fixed costs fit? */
   hasCapacityFor(bytes: number): boolean {
-    const { clientBytes, unusedBytes, sharedBytes } = this.#limits();
+    const { clientBytes, evictsKeys = false, unusedBytes, sharedBytes } = this.#limits();
     const isOneOfMany = this.#fixedBytes + bytes > MIN_BUFFER_BYTES;
     if (isOneOfMany && this.freeBytes - bytes < CONNECTION_RESERVE_BYTES) return false;
-    const freeSpace = clientBytes * FIXED_SHARE + unusedBytes * BORROWED_SHARE;
+    const freeSpace = clientBytes * FIXED_SHARE + (evictsKeys ? 0 : unusedBytes * BORROWED_SHARE);
     return this.#fixedBytes + sharedBytes + bytes <= freeSpace;
   }
 

@@ -81,6 +81,7 @@ export function clientMemoryLimitsOf(host: SettingsHost): ClientMemoryLimits {
     clientBytes: host.budget.clientBytes,
     replyBytes: host.budget.replyBytes,
     unusedBytes: Math.max(0, host.settings.residentLimitBytes - host.keyspace.heldBytes),
+    evictsKeys: !host.keyspace.eviction.isOff,
     sharedBytes: host.publisher.subscriptions.bytes + host.clientTracking.keys.bytes,
   };
 }
