@@ -92,9 +92,7 @@ describe.skipIf(cgroups === null)(`SEED=${SEED}`, { timeout: 1_500_000 }, () => 
     const shard = await startShard({});
     const burst = async () => {
       const open = await shard.connectorTo('replica');
-      // One process can need more than the handshake timeout for 2,000 parallel handshakes, so it runs 250.
-      const connectors = Array.from({ length: 250 }, () => Array.fromAsync({ length: 8 }, open));
-      const clients = (await Promise.all(connectors)).flat();
+      const clients = await Promise.all(Array.from({ length: 2000 }, open));
       return await Promise.all(clients.map((client) => client.call('INCR', 'served')));
     };
     await burst();
