@@ -9,6 +9,7 @@ import {
   NOW,
   serving,
   withMember,
+  running,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
 
 const EMPTY: Partial<MemberStatus> = {
@@ -35,6 +36,17 @@ function withEmptyDisks(...names: readonly string[]): Observed {
 }
 
 const ALL = ['shop-0001-001', 'shop-0001-002', 'shop-0001-l01'];
+
+test('a shard stays bootstrapped while its record is missing and no member responds', () => {
+  const { status } = plan(serving(), NOW);
+  const silent = ALL.reduce(
+    (observed, name) => withMember(observed, { ...changed(observed, name, {}), status: null }),
+    running(),
+  );
+  const bootstrapped = (observed: Observed) => plan(observed, NOW).status.shards[0].bootstrapped;
+  expect(bootstrapped(silent)).toBe(false);
+  expect(bootstrapped({ ...silent, previous: status })).toBe(true);
+});
 
 test('conditions and Events report the data loss and the fix, and no member is changed', () => {
   const { status, events, ...rest } = plan(withEmptyDisks(...ALL), NOW);
