@@ -117,7 +117,7 @@ const MAX_LEB128_BYTES = 8;
  * because detaching the first buffer makes every typed-array access slightly slower.
  */
 export function discardLarge(bytes: ArrayBufferView<ArrayBuffer>): void {
-  if (bytes.byteLength > MAX_RETAINED_BYTES) bytes.buffer.transfer(0);
+  if (bytes.byteLength >= MAX_RETAINED_BYTES) bytes.buffer.transfer(0);
 }
 
 /**

@@ -21,6 +21,7 @@ class PackedArguments {
   readonly #view = new Arguments();
 
   add(args: Arguments): void {
+    this.#bytes.reserve(args.totalBytes);
     for (let i = 0; i < args.count; i++) {
       this.#bytes.raw(args.bytes, args.start(i), args.end(i));
       this.#bounds.push(this.#bytes.length);

@@ -38,13 +38,15 @@ import { MAX_STARVED_MS } from '#node/session/connection/request-queue.ts';
 
 /** Less input than this cannot contain a request that has to wait for memory. */
 const LARGE_INPUT_BYTES = 4 * 1024 * 1024;
+/** The interpreter makes one more copy of a script's arguments. */
+const SCRIPT_FACTOR = 4 / 3;
 
 /** A session whose command can be parked until the host lets it run. */
 interface Client extends ClientState, Waiter {
   readonly memory: { readonly inputBytes: number };
   /** The monotonic time at which the current command was first parked; 0 if it was not. */
   readonly parkedAtMs: number;
-  readonly input: { readonly decoder: { readonly requestBytes: number } };
+  readonly input: { readonly decoder: { readonly requestBytes: number }; stop(): void };
   park(entry: CommandEntry, args: Arguments): unknown;
   hold(entry: CommandEntry, args: Arguments): void;
   hasAbandoned(entry: CommandEntry, args: Arguments): boolean;
@@ -185,7 +187,11 @@ function lacksMemory<S extends Client>(
   entry: CommandEntry,
   args: Arguments,
 ): boolean {
-  return (entry.isExec ? transaction.bytes : args.totalBytes) > clientMemory.affordableRequestBytes;
+  const bytes = entry.isExec ? transaction.bytes : args.totalBytes;
+  if (bytes <= LARGE_INPUT_BYTES) return false;
+  clientMemory.measure();
+  const runsScript = entry.isExec ? transaction.mayReplicate : entry.callsOthers;
+  return bytes * (runsScript ? SCRIPT_FACTOR : 1) > clientMemory.affordableRequestBytes;
 }
 
 function awaitMemory<S extends Client>(
@@ -313,4 +319,6 @@ function queue<S extends Client>(
   const from = output.writer.length;
   output.writer.simple('QUEUED');
   output.finish(from, LEAVES_AT_ONCE);
+  // The queue has a copy, and the session frees the original before it continues.
+  if (args.totalBytes > LARGE_INPUT_BYTES) session.input.stop();
 }

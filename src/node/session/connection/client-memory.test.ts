@@ -291,6 +291,7 @@ test.each([
   const client = host.connect();
   client.send('MULTI');
   client.send('SET', 'k', new Uint8Array(10 * KIB * KIB));
+  host.turn();
   clientMemory.freeBytes = 0;
   expect(client.send('EXEC')).toBe('');
   expect(host.serving.waits.counts).toMatchObject({ memory: 1, shard: 0 });
@@ -298,4 +299,24 @@ test.each([
   pass(host, 5100);
   expect(client.connection.take()).toMatch(reply);
   expect(host.serving.waits.count('memory')).toBe(0);
+});
+
+test('EXEC measures the free memory after the input of a large command is freed', () => {
+  const host = new TestHost();
+  const { clientMemory } = host.serving;
+  host.limits = { ...host.limits, queryBufferBytes: 20 * KIB * KIB };
+  const client = host.connect();
+  const input = new Uint8Array(
+    Buffer.concat([
+      request('MULTI'),
+      request('SET', 'k', new Uint8Array(10 * KIB * KIB)),
+      request('EXEC'),
+    ]),
+  );
+  client.raw(input.subarray(0, -100));
+  clientMemory.measureFreeBytes = () => 0;
+  client.raw(input.subarray(-100));
+  pass(host, 20);
+  expect(host.serving.waits.count('memory')).toBe(1);
+  expect(clientMemory.usedBytes).toBeLessThan(11 * KIB * KIB);
 });

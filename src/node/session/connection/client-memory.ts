@@ -59,6 +59,8 @@ const MEASURED_GROWTH_BYTES = 4 * KIB * KIB;
 const REQUEST_COPIES = 4;
 /** The same for a reply or an intermediate result, with the garbage of growing its buffer. */
 const REPLY_COPIES = 2.5;
+/** A request leaves this much free, for the garbage of growing buffers and for the kernel. */
+const REQUEST_RESERVE_BYTES = 20 * KIB * KIB;
 /** The part of the limit that a stalled pipeline leaves to other clients. */
 const INPUT_MARGIN = 1 / 8;
 /** How far the buffers may grow while no commands run, as a part of the budget. New requests get a quarter of it. */
@@ -169,7 +171,10 @@ export class ClientMemory {
 
   /** The size of the largest received request that can run in the free memory now. */
   get affordableRequestBytes(): number {
-    return Math.max(MIN_BUFFER_BYTES, (this.freeBytes - MIN_BUFFER_BYTES) / (REQUEST_COPIES - 1));
+    return Math.max(
+      MIN_BUFFER_BYTES,
+      (this.freeBytes - REQUEST_RESERVE_BYTES) / (REQUEST_COPIES - 1),
+    );
   }
 
   /** The size of the largest reply that fits in the free memory now. */
@@ -227,6 +232,13 @@ export class ClientMemory {
     this.#evaluate();
   }
 
+  /** Updates {@link freeBytes} and the limits between two ticks. */
+  measure(): void {
+    if (this.measureFreeBytes === null) return;
+    this.freeBytes = this.measureFreeBytes();
+    this.refresh();
+  }
+
   /** Ends the waits that would last too long. Call it at each tick, and then read the limits again. */
   enforce(nowMs: number): void {
     const elapsedMs = Math.min(MAX_CHECK_MS, nowMs - this.#checkedAtMs);
@@ -266,10 +278,7 @@ export class ClientMemory {
   }
 
   checkGrowth(): void {
-    if (this.#grownBytes >= MEASURED_GROWTH_BYTES && this.measureFreeBytes !== null) {
-      this.freeBytes = this.measureFreeBytes();
-      this.refresh();
-    }
+    if (this.#grownBytes >= MEASURED_GROWTH_BYTES) this.measure();
     if (!this.isInputTight) return;
     const limitedBytes = this.#limitedBytes;
     const inputBytes = this.#inputBytes - (this.#bufferBytes - limitedBytes);
