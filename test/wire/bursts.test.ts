@@ -65,7 +65,7 @@ describe.each(ROLES)('at the %s', { timeout: 120_000 }, (role) => {
     expect(await client.call('HSTRLEN', 'hash', 'field')).toBe(':5000');
   });
 
-  test('a script reads and deletes a list of 40 MB', async () => {
+  test.each(['EVAL', 'FCALL'])('%s reads and deletes a list of 40 MB', async (command) => {
     const client = await (await connectorTo(role))();
     await client.exchange(
       Array.from({ length: 40 }, (_, batch) =>
@@ -78,7 +78,15 @@ describe.each(ROLES)('at the %s', { timeout: 120_000 }, (role) => {
     );
     const script =
       "local all = redis.call('LRANGE', 'events', 0, -1) redis.call('DEL', 'events') return all";
-    expect((await client.call('EVAL', script, 0)).slice(0, 100)).toMatch(/^\*40000\r/);
+    await client.call(
+      'FUNCTION',
+      'LOAD',
+      'REPLACE',
+      `#!lua name=events\nredis.register_function('take', function() ${script} end)`,
+    );
+    const reply = await client.call(command, command === 'EVAL' ? script : 'take', 0);
+    expect(reply.slice(0, 100)).toMatch(/^\*40000\r/);
+    expect(await client.call('INFO', 'memory')).toMatch(/^used_memory_vm_total:\d{1,7}\r/m);
   });
 
   test('32 clients each set a value of 5 MiB', async () => {

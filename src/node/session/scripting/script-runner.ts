@@ -54,6 +54,8 @@ const MAX_LIMIT_BYTES = 64 * 1024 * 1024;
 
 /** An interpreter whose memory grows beyond this during a run is replaced afterwards. */
 const LARGE_ENGINE_BYTES = 16 * 1024 * 1024;
+/** The size of an interpreter that has reached its limit, as a multiple of that limit. */
+const HEAP_OVERHEAD = 1.5;
 /** The time is checked after a command with a larger reply. */
 const LARGE_REPLY_BYTES = 64 * 1024;
 
@@ -211,8 +213,7 @@ export class ScriptRunner implements LuaHost {
     this.#mayPause = !session.inTransaction;
     this.#pushesBefore = session.inTransaction ? this.#host.pushes.undecidedCount : 0;
     this.#engineBytesAtStart = call.engine.bytes.length;
-    // The interpreter of functions keeps its memory, so it borrows none.
-    if (called === null) call.engine.borrow(this.#spareBytes);
+    call.engine.borrow(this.#spareBytes);
     this.#budget.start();
     this.#savepoint.set();
     this.#execute(call, args, firstKey, keys);
@@ -324,11 +325,14 @@ export class ScriptRunner implements LuaHost {
 
   /**
    * An interpreter's memory never shrinks, so a large one is discarded. The interpreter for functions holds their state
-   * and is discarded only after a failure.
+   * and is discarded only after a failure, or to return borrowed memory.
    */
   #releaseMemory({ engine, called, discardEngine }: ScriptCall, outcome: LuaOutcome): void {
     const hasGrown = engine.bytes.length > Math.max(this.#engineBytesAtStart, LARGE_ENGINE_BYTES);
-    if (!hasGrown || (called !== null && outcome === 'done')) return;
+    if (!hasGrown) return;
+    const hasBorrowed =
+      this.#spareBytes > 0 && engine.bytes.length > engine.limitBytes * HEAP_OVERHEAD;
+    if (called !== null && outcome === 'done' && !hasBorrowed) return;
     discardEngine();
     this.#leftGarbage = true;
   }
