@@ -192,7 +192,17 @@ test('operations: recover a shard that lost its majority from the surviving memb
   await expectReplaced(['shop-0001-002', 'shop-0001-l01'], async () => {
     // A deleted member votes for a few more seconds, which is enough for the operator to replace the other one.
     await setPaused(true);
-    await Promise.all([terminal.paste(lose), terminal.paste(lose.replaceAll('-002-', '-l01-'))]);
+    const claim = await namespace.kubectl(
+      'get',
+      'pod',
+      'shop-0001-002-0',
+      '-o',
+      'jsonpath={.spec.volumes[*].persistentVolumeClaim.claimName}',
+    );
+    await Promise.all([
+      terminal.paste(withReal(lose, { 'shop-0001-002-1': claim.trim() })),
+      terminal.paste(lose.replaceAll('-002-', '-l01-')),
+    ]);
     const entry = await eventually('the message has the recovery command', 120_000, async () => {
       const message = await terminal.paste(read);
       return /unsafe-recover=0001\/shop-0001-001:(\d+)@1/.exec(message)?.[1];
