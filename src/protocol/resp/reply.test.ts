@@ -108,3 +108,9 @@ test('the buffer of a large reply is freed after it has been sent', () => {
   reply.ok();
   expect(latin1(reply.bytes, 0, reply.length)).toBe('+OK\r\n');
 });
+
+test('one large value reserves less than twice its size', () => {
+  const writer = new ReplyWriter();
+  writer.raw(new Uint8Array(10 << 20));
+  expect(writer.bytes.length).toBeLessThan(20 << 20);
+});

@@ -436,7 +436,8 @@ export class ReplyWriter {
     }
     let capacity = this.bytes.length * 2;
     while (capacity < need) capacity *= 2;
-    if (capacity > LARGE_BYTES) capacity *= 4;
+    // A single large value is usually the whole reply, and many of those can wait for one commit.
+    if (capacity > LARGE_BYTES && count <= this.length) capacity *= 4;
     const grown = new Uint8Array(Math.min(capacity, this.maxBytes));
     grown.set(this.bytes.subarray(0, this.length));
     this.#use(grown);
