@@ -161,3 +161,16 @@ test.each([
 ])('%s is allowed despite the limit on key names', (line, reply) => {
   expect(startWithLongKeys().send(line)).toBe(`${reply}\r\n`);
 });
+
+test.each(['LRANGE list 0 -1', 'SUNION set', 'COPY list new'])(
+  'a script that catches the limit error of %s deletes nothing afterward',
+  (line) => {
+    const { host, client } = start();
+    host.endTurn();
+    const script = "local reply = redis.pcall(unpack(ARGV)) redis.call('DEL', 'list') return reply";
+    expect(client.send('EVAL', script, 0, ...line.split(' '))).toMatch(
+      /^-OOM Script ended and rolled back/,
+    );
+    expect(client.send('LLEN', 'list')).toBe(':300\r\n');
+  },
+);

@@ -272,7 +272,7 @@ export const ERRORS = {
   scriptTooLong: (limitMs: number): string =>
     `ERR Script ended and rolled back: it ran for ${limitMs} ms (half of max-stall-ms) where it cannot be paused, such as in MULTI, a callback, a metamethod or one library call`,
   scriptTooLarge:
-    'OOM Script ended and rolled back: its writes and messages need more memory than this member allows; split the work into smaller scripts',
+    'OOM Script ended and rolled back: its commands and messages need more memory than this member allows; split the work into smaller scripts',
   scriptOutdated:
     "TRYAGAIN Script ended and rolled back: this member's role or data changed while the script was running",
   scriptTooComplex: 'ERR Error compiling script (new function): it needs too much time or memory',

@@ -113,7 +113,7 @@ export class ScriptRunner implements LuaHost {
   #endedWith: string | null = null;
   /** SCRIPT KILL or FUNCTION KILL has set {@link #endedWith}. */
   #isKilled = false;
-  /** The script or its last command has exceeded the memory budget. */
+  /** The script or one of its commands has exceeded the memory budget. */
   #hasExceeded = false;
   /** The number of pushes from earlier commands in the same EXEC. */
   #pushesBefore = 0;
@@ -424,8 +424,8 @@ export class ScriptRunner implements LuaHost {
       reply.limitError(ERRORS.replyTooLargeForScript);
       if (this.#budget.hasWritten) this.end(ERRORS.replyTooLargeForScript);
     }
-    // Earlier writes are rolled back as if the script itself had exceeded the limits.
-    this.#hasExceeded = reply.exceedsBudget;
+    // Redis has no such limit, so no write is safe, even after the script has caught the error.
+    this.#hasExceeded ||= reply.exceedsBudget;
     if (this.#hasExceeded && this.#budget.hasWritten) this.#endAsTooLarge();
     const pushedBytes = pushes.madeBytes - pushedBefore;
     if ((entry.isWrite || pushedBytes > 0) && !this.#budget.checkMemory(entry, pushedBytes)) {
