@@ -20,6 +20,8 @@ const RECORD_SHARE = 1 / 3;
 const REQUEST_SHARE = 1 / 5;
 const LUA_SHARE = 1 / 4;
 const REPLY_SHARE = 3 / 4;
+/** The interpreter copies a reply twice more. */
+const LUA_REPLY_SHARE = 1 / 2;
 
 export interface MemoryGateHost {
   readonly keyspace: Pick<
@@ -77,6 +79,11 @@ export class MemoryGate {
     const affordableBytes = this.#host.clientMemory.affordableReplyBytes * LUA_SHARE;
     const bytes = Math.min(this.#withUnused(0, LUA_SHARE), affordableBytes, MAX_LUA_BYTES);
     return Math.floor(bytes / LUA_STEP_BYTES) * LUA_STEP_BYTES;
+  }
+
+  /** The largest reply to a script's command that fits in the free memory now. */
+  get affordableLuaReplyBytes(): number {
+    return Math.floor(this.#host.clientMemory.affordableReplyBytes * LUA_REPLY_SHARE);
   }
 
   maxReplyBytes(guaranteedBytes: number): number {

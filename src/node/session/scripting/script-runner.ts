@@ -34,7 +34,7 @@ import { ScriptBudget } from './script-budget.ts';
 
 export interface ScriptHost
   extends ScriptAdmissionHost,
-    Pick<ShardState, 'clock' | 'lua' | 'statistics'> {
+    Pick<ShardState, 'clientMemory' | 'clock' | 'lua' | 'statistics'> {
   readonly pushes: Pushes;
 }
 
@@ -154,15 +154,20 @@ export class ScriptRunner implements LuaHost {
   /** Call on each tick of the member. */
   ticked(): void {
     this.#budget.ticked();
-    this.#spareBytes = this.#host.node.memory.spareLuaBytes;
-    this.reply.maxBytes =
-      Math.min(this.limitBytes, this.#host.limits.replyBytes) + this.#spareBytes;
     this.#collectGarbage();
+    const { limits, node } = this.#host;
+    this.#spareBytes = node.memory.spareLuaBytes;
+    this.reply.maxBytes = Math.min(
+      Math.min(this.limitBytes, limits.replyBytes) + this.#spareBytes,
+      node.memory.affordableLuaReplyBytes,
+    );
   }
 
   #collectGarbage(): void {
-    if (this.#leftGarbage) this.#host.lua.collectGarbage();
+    if (!this.#leftGarbage) return;
     this.#leftGarbage = false;
+    this.#host.lua.collectGarbage();
+    this.#host.clientMemory.measure();
   }
 
   /** A script or function runs now. */
@@ -201,6 +206,7 @@ export class ScriptRunner implements LuaHost {
       reply.error(refusal);
       return;
     }
+    this.#collectGarbage();
     this.#call = call;
     this.#session = session;
     this.#database = session.database;
@@ -335,6 +341,8 @@ export class ScriptRunner implements LuaHost {
     if (called !== null && outcome === 'done' && !hasBorrowed) return;
     discardEngine();
     this.#leftGarbage = true;
+    // The next tick frees the interpreter.
+    this.#budget.awaitsTick = true;
   }
 
   #endAsTooLarge(): void {
