@@ -205,8 +205,18 @@ export class ArenaChunks {
   /** Returns one released chunk to the operating system. Returns true if more remain. */
   releaseToSystem(): boolean {
     this.#supply.tick();
-    this.#released.pop()?.transfer(0);
-    return this.#released.length > 0;
+    if (this.#hasSurplus) this.#released.pop()?.transfer(0);
+    return this.#hasSurplus;
+  }
+
+  /**
+   * An empty keyspace keeps a buffer for each kind of slab. The next keys need them again, and each new buffer would
+   * cause a full garbage collection.
+   */
+  get #hasSurplus(): boolean {
+    const { length } = this.#released;
+    const keptCount = this.#startsSmall ? 0 : SLAB_BYTES.length;
+    return length > 0 && length + this.reservedBytes / CHUNK_BYTES > keptCount;
   }
 
   /** Releases everything. */

@@ -166,3 +166,16 @@ test('a few passes of moving sparse blocks release most of the unused memory', (
     expect(arena.reservedBytes).toBeLessThanOrEqual(CHUNK_BYTES);
   }
 });
+
+test('an arena that becomes empty repeatedly reuses its buffers', () => {
+  const arena = new Arena();
+  const buffers = new Set<ArrayBufferLike>();
+  for (let round = 0; round < 5; round++) {
+    const blocks = [arena.alloc(100), arena.alloc(100_000)];
+    for (const block of blocks) buffers.add(arena.bytes[block >>> CHUNK_SHIFT].buffer);
+    if (round % 2 === 0) arena.clear();
+    else for (const block of blocks) arena.free(block);
+    expect(arena.releaseToSystem()).toBe(false);
+  }
+  expect(buffers.size).toBe(2);
+});
