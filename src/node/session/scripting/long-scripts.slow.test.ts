@@ -43,22 +43,27 @@ test.each(Object.entries(UNPAUSABLE_SCRIPTS))('%s is ended and rolled back', (_,
   expect(other.send('EVAL', "return redis.call('GET', 'k')", 0)).toBe('$3\r\nold\r\n');
 });
 
-test('the scripts of one EXEC share the time limit, and its other commands take effect', () => {
+test('a script that exceeds the time limit rolls back its whole transaction', () => {
   const { client, other } = start();
   other.send('SUBSCRIBE', 'news');
   client.send('MULTI');
-  client.send('PUBLISH', 'news', 'kept');
+  client.send('PUBLISH', 'news', 'earlier');
   client.send('SET', 'before', 1);
   client.send('EVAL', `${WRITE} redis.call('PUBLISH', 'news', 'lost') while true do end`, 0);
   client.send('EVAL', WRITE, 0);
   client.send('SET', 'after', 2);
-  const replies = client.send('EXEC').split('\r\n');
+  expect(client.send('EXEC')).toMatch(/^-EXECABORT .* ERR Script ended and rolled back/);
+  expect(client.send('MGET', 'before', 'k', 'after')).toBe('*3\r\n$-1\r\n$3\r\nold\r\n$-1\r\n');
+  expect(other.connection.take()).toBe('');
+});
+
+test('the read-only scripts of one EXEC share the time limit', () => {
+  const { client } = start();
+  client.send('MULTI');
+  client.send('EVAL_RO', 'while true do end', 0);
+  client.send('EVAL_RO', 'return 1', 0);
   const ended = expect.stringMatching(TOO_LONG);
-  expect(replies).toEqual(['*5', ':1', '+OK', ended, ended, '+OK', '']);
-  expect(client.send('MGET', 'before', 'k', 'after')).toBe(
-    '*3\r\n$1\r\n1\r\n$3\r\nold\r\n$1\r\n2\r\n',
-  );
-  expect(other.connection.take().match(/kept|lost/g)).toEqual(['kept']);
+  expect(client.send('EXEC').split('\r\n')).toEqual(['*2', ended, ended, '']);
 });
 
 test('compiling a script and loading a library are limited in time', () => {

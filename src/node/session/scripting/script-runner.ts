@@ -113,7 +113,7 @@ export class ScriptRunner implements LuaHost {
   #endedWith: string | null = null;
   /** SCRIPT KILL or FUNCTION KILL has set {@link #endedWith}. */
   #isKilled = false;
-  /** The script or one of its commands has exceeded the memory budget. */
+  /** The script or one of its commands has exceeded a limit that Redis does not have. */
   #hasExceeded = false;
   /** The number of pushes from earlier commands in the same EXEC. */
   #pushesBefore = 0;
@@ -203,7 +203,8 @@ export class ScriptRunner implements LuaHost {
       ? ERRORS.scriptTooLong(this.#host.limits.scriptStallMs)
       : this.#admission.admitScript(call.flags, readOnly, slot);
     if (refusal !== null) {
-      reply.error(refusal);
+      if (this.#budget.timeIsUp) reply.limitError(refusal);
+      else reply.error(refusal);
       return;
     }
     this.#collectGarbage();
@@ -465,7 +466,9 @@ export class ScriptRunner implements LuaHost {
     if (!this.running) return this.#checkLoading(nowMs);
     if (this.#endedWith !== null) return 'kill';
     const answer = this.#budget.checkTime(nowMs, this.#mayPause);
-    if (answer === 'kill') this.end(ERRORS.scriptTooLong(this.#host.limits.scriptStallMs));
+    if (answer !== 'kill') return answer;
+    this.end(ERRORS.scriptTooLong(this.#host.limits.scriptStallMs));
+    this.#hasExceeded = true;
     return answer;
   }
 
