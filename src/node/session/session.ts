@@ -226,6 +226,11 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     );
   }
 
+  /** No event reports that the limit on unsent output has risen, so the host must check again now and then. */
+  recheckOutput(): void {
+    if (this.input.paused && this.connection.bufferedBytes > 0) this.host.awaitTurn(this);
+  }
+
   /** The session has state that cannot survive a step-down: pending replies, MULTI or WATCH (W6). */
   get dependsOnRole(): boolean {
     return this.hasPending || this.transaction.open || this.transaction.watchCount > 0;

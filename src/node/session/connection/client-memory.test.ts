@@ -320,3 +320,13 @@ test('EXEC measures the free memory after the input of a large command is freed'
   expect(host.serving.waits.count('memory')).toBe(1);
   expect(clientMemory.usedBytes).toBeLessThan(11 * KIB * KIB);
 });
+
+test('a pipeline that stopped while memory was tight continues although its client reads nothing', () => {
+  const host = smallHost();
+  const [other, client] = [slowReader(host, 500 * KIB), slowReader(host, 100 * KIB)];
+  client.raw(request('SET', 'k', new Uint8Array(20 * KIB)));
+  expect(client.connection.paused).toBe(true);
+  other.session.closed();
+  pass(host, 1100);
+  expect([client.connection.take(), client.connection.paused]).toEqual(['+OK\r\n', false]);
+});

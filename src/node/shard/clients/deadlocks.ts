@@ -31,8 +31,10 @@ export class Deadlocks {
     this.#checkedAtMs = nowMs;
     const earlier = this.#suspects;
     this.#suspects = new Map();
-    for (const session of sessions.values())
+    for (const session of sessions.values()) {
       if (session.mayBeDeadlocked) this.#checkSuspect(session, earlier.get(session));
+      else session.recheckOutput();
+    }
   }
 
   #checkSuspect(session: Session, before: Progress | undefined): void {
