@@ -303,7 +303,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     const { input } = this;
     if (this.connection.bufferedBytes > 0)
       return this.lastWrite === this.#answeredWrite ? 'client' : 'writeReply';
-    if (this.hasPending) return 'member';
+    if (this.hasPending || this.pushes?.empty === false) return 'member';
     return (input.stopped || input.awaitsMemory) && this.blockedEntry === null
       ? 'member'
       : 'client';

@@ -330,3 +330,24 @@ test('a pipeline that stopped while memory was tight continues although its clie
   pass(host, 1100);
   expect([client.connection.take(), client.connection.paused]).toEqual(['+OK\r\n', false]);
 });
+
+test('a client that has made progress keeps its two seconds after other evictions', () => {
+  const host = smallHost();
+  const stalled = slowReader(host, 900 * KIB);
+  pass(host, 2100);
+  stalled.session.closed();
+  const { connection } = readerOf(host, 'GET', 900 * KIB);
+  pass(host, 700, () => (connection.bufferedBytes -= 10 * KIB));
+  pass(host, 1800);
+  expect([stalled.connection.state, connection.state]).toEqual(['destroyed', 'open']);
+});
+
+test('a subscriber whose messages wait for memory has not stalled', () => {
+  const host = smallHost();
+  const [subscriber, publisher] = [host.connect(), host.connect()];
+  subscriber.send('SUBSCRIBE', 'news');
+  const { connection } = readerOf(host, 'INCR', 750 * KIB);
+  publisher.send('PUBLISH', 'news', LARGE);
+  pass(host, 5200, () => (connection.bufferedBytes -= KIB));
+  expect(subscriber.connection.take().length).toBeGreaterThan(LARGE.length);
+});

@@ -17,8 +17,13 @@ const SHORTENED_FOR_MS = 10_000;
 /** A client also counts as stalled if its slow progress has held all commands for this long. */
 const MAX_HOLD_MS = 8000;
 
+/** For about this long, the kernel accepts output for a client that reads nothing. */
+const SOCKET_FILL_MS = 500;
+
 interface Progress {
   readonly progressBytes: number;
+  /** The client has made progress while others waited, so it keeps the full timeout. */
+  readonly isActive: boolean;
   idleMs: number;
   /** How long the member has waited for the client without a break. */
   awaitedMs: number;
@@ -41,14 +46,19 @@ export class Stalls {
       const { progressBytes = 0, holdup } = share.user;
       let seen = this.#seen.get(share);
       if (seen === undefined || Math.abs(progressBytes - seen.progressBytes) >= PROGRESS_BYTES) {
-        seen = { progressBytes, idleMs: 0, awaitedMs: seen?.awaitedMs ?? 0 };
+        const awaitedMs = seen?.awaitedMs ?? 0;
+        const isSending = share.inputBytes * 2 > share.countedBytes;
+        const isActive = seen !== undefined && (isSending || awaitedMs >= SOCKET_FILL_MS);
+        seen = { progressBytes, isActive, idleMs: 0, awaitedMs };
         this.#seen.set(share, seen);
       } else if (holdup !== 'member') {
         seen.idleMs += elapsedMs;
       }
       seen.awaitedMs = holdup === 'client' ? seen.awaitedMs + elapsedMs : 0;
       if (Math.min(seen.awaitedMs, heldMs) >= MAX_HOLD_MS) return true;
-      return seen.idleMs >= (FIXED_TIMEOUTS_MS[holdup] ?? this.#timeoutMs);
+      return (
+        seen.idleMs >= (FIXED_TIMEOUTS_MS[holdup] ?? (seen.isActive ? TIMEOUT_MS : this.#timeoutMs))
+      );
     });
   }
 
