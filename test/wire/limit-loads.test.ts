@@ -63,7 +63,7 @@ describe.skipIf(cgroups === null)(`SEED=${SEED}`, { timeout: 1_500_000 }, () => 
           shard.closeClients();
           await shard.cluster.ready();
           await (await (await shard.connectorTo('primary'))()).call('FLUSHDB');
-          return 'FAILED';
+          return `FAILED: ${error.message}`;
         },
       );
       clearTimeout(deadline);

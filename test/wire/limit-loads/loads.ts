@@ -100,10 +100,12 @@ export const LOADS: readonly Load[] = [
   },
   {
     ...SERIES,
+    maxClients: 16,
     rows: ['the log record', 'overshoot'],
     limit: 33 * MIB,
     stores: 1.3,
-    commands: (size, key) => repeat(size / MIB, (at) => ['COPY', 'mib', `${key}:${at}`]),
+    commands: (size, key) =>
+      repeat(Math.floor(size / MIB), (at) => ['COPY', 'mib', `${key}:${at}`]),
   },
   {
     ...SINGLE,
