@@ -418,20 +418,12 @@ describe.each([
     expect(echo.opened).toHaveLength(0);
   });
 
-  test.each([
-    ['waits for the memory of', 80, 0],
-    ['passes', 300, Infinity],
-  ])('a client %s %i handshakes that never finish', async (_, count, freeBytes) => {
+  test('a client waits for the memory of handshakes that never finish', async () => {
     const tls = filesOf(await tlsDirectory());
-    const handshakeTimeoutMs = freeBytes === 0 ? 2000 : 600_000;
-    const hasMemoryFor = (bytes: number) => bytes <= freeBytes + 112 * 1024;
-    const { port, listener } = await start(new Echo(), {
-      tls,
-      maxConnections: 1000,
-      handshakeTimeoutMs,
-      hasMemoryFor,
-    });
-    await Array.fromAsync({ length: count }, () => dial(port));
+    const hasMemoryFor = (bytes: number) => bytes <= 112 * 1024;
+    const options = { tls, handshakeTimeoutMs: 2000, hasMemoryFor };
+    const { port, listener } = await start(new Echo(), options);
+    await Array.fromAsync({ length: 80 }, () => dial(port));
     const socket = await dialTls(port, { ca: tls.current.ca ?? undefined });
     socket.write('in');
     expect([await readExactly(socket, 2), listener.stats.rejected]).toEqual(['in', 0]);

@@ -4,11 +4,10 @@
  */
 import type { AcceptedSocket } from '#node/io/transport.ts';
 
+/** One busy client process can take tens of seconds for the handshakes of a large connection pool. */
+export const HANDSHAKE_TIMEOUT_MS = 60_000;
 /** Handshakes that run without free memory, so that a full server can still send its error over TLS. */
 export const GUARANTEED_HANDSHAKES = 64;
-const MAX_PARALLEL = 256;
-/** Each retry begins this many more, because clients that never finish must not hold up all others. */
-const EXTRA_PER_RETRY = 2;
 const RETRY_MS = 10;
 
 export interface Handshakes {
@@ -21,7 +20,7 @@ export interface Handshakes {
 export class HandshakeQueue {
   readonly #handshakes: Handshakes;
   readonly #sockets: AcceptedSocket[] = [];
-  #retry: NodeJS.Timeout | undefined;
+  #isRetryDue = false;
 
   constructor(handshakes: Handshakes) {
     this.#handshakes = handshakes;
@@ -33,7 +32,7 @@ export class HandshakeQueue {
 
   add(socket: AcceptedSocket): void {
     this.#sockets.push(socket);
-    this.#beginUpTo(MAX_PARALLEL);
+    this.#beginAffordable();
   }
 
   /** Empties the queue. The caller must close the sockets. */
@@ -41,19 +40,19 @@ export class HandshakeQueue {
     return this.#sockets.splice(0);
   }
 
-  #beginUpTo(maxCount: number): void {
+  #beginAffordable(): void {
     const handshakes = this.#handshakes;
-    for (let count = handshakes.count(); count < maxCount; count++) {
-      const charged = count - GUARANTEED_HANDSHAKES;
-      if (charged > 0 && !handshakes.hasMemoryFor(charged)) break;
+    let charged = handshakes.count() - GUARANTEED_HANDSHAKES;
+    for (; charged <= 0 || handshakes.hasMemoryFor(charged); charged++) {
       const socket = this.#sockets.shift();
       if (socket === undefined) return;
       handshakes.begin(socket);
     }
-    if (this.length === 0) return;
-    this.#retry ??= setTimeout(() => {
-      this.#retry = undefined;
-      this.#beginUpTo(Math.max(MAX_PARALLEL, handshakes.count() + EXTRA_PER_RETRY));
+    if (this.length === 0 || this.#isRetryDue) return;
+    this.#isRetryDue = true;
+    setTimeout(() => {
+      this.#isRetryDue = false;
+      this.#beginAffordable();
     }, RETRY_MS);
   }
 }

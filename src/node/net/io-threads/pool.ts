@@ -17,6 +17,7 @@ import type { SocketThreads, TakenClient } from '#node/net/clients.ts';
 import { CLOSE_STALL_MS } from '#node/net/connection.ts';
 import type { TlsFiles } from '#node/net/tls-files.ts';
 import { IoThread } from './io-thread.ts';
+import { HANDSHAKE_TIMEOUT_MS } from '#node/net/handshake-queue.ts';
 
 export interface IoThreadPoolOptions {
   /** The command thread's transport. The I/O threads use the same I/O path. */
@@ -28,7 +29,7 @@ export interface IoThreadPoolOptions {
   /** Null for plaintext. */
   readonly tls: TlsFiles | null;
   readonly clientAuth: ClientAuth;
-  /** Longest TLS handshake. Default 10000. */
+  /** Longest TLS handshake. Default {@link HANDSHAKE_TIMEOUT_MS}. */
   readonly handshakeTimeoutMs?: number;
   /** The same as the listener's `closeTimeoutMs`. */
   readonly closeTimeoutMs?: number;
@@ -115,7 +116,7 @@ export class IoThreadPool implements SocketThreads {
     const {
       tls,
       clientAuth,
-      handshakeTimeoutMs = 10_000,
+      handshakeTimeoutMs = HANDSHAKE_TIMEOUT_MS,
       closeTimeoutMs = CLOSE_STALL_MS,
     } = this.#options;
     const ioThread = new IoThread({
