@@ -188,3 +188,17 @@ test(`dropped keys of any size cause no eviction while a snapshot holds them (SE
     expect(keyspace.size).toBeLessThan(kept);
   }
 });
+
+test('writes wait for a deleted large value that a snapshot holds', () => {
+  const driver = filled('noeviction');
+  const { keyspace } = driver;
+  keyspace.limitBytes = keyspace.memoryBytes * 2;
+  driver.set('z', 'v'.repeat(5_000_000));
+  keyspace.snapshotScan.begin(new Collector());
+  driver.set('z', 'small');
+  keyspace.committed(keyspace.openBatch++);
+  expect(keyspace.awaitsDroppedKeys).toBe(true);
+  keyspace.snapshotScan.abandon();
+  while (keyspace.freeSlice(1000));
+  expect(keyspace.awaitsDroppedKeys).toBe(false);
+});

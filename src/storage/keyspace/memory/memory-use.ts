@@ -149,11 +149,14 @@ export class MemoryUse {
     return lazyFree.hasEstimate;
   }
 
-  /** True if dropped keys leave no memory for new data until their commit, or the end of a snapshot, frees them. */
+  /**
+   * True if flushed keys or deleted large values leave no memory for new data until their commit, or the end of a
+   * snapshot, frees them.
+   */
   awaitsDroppedKeys(residentLimitBytes: number): boolean {
-    const { lazyFree, undo, tier } = this.#store;
-    if (residentLimitBytes < MIN_LIMIT_BYTES || (!lazyFree.hasParts && undo.parts.length === 0))
-      return false;
+    const { large, lazyFree, undo, tier } = this.#store;
+    const hasDropped = lazyFree.hasParts || undo.parts.length > 0 || large.deadBytes > 0;
+    if (residentLimitBytes < MIN_LIMIT_BYTES || !hasDropped) return false;
     const limitBytes = tier?.limitBytes ?? residentLimitBytes;
     const maxBytes = limitBytes * (1 + DEAD_SHARE);
     return this.heldBytes > maxBytes && (this.isEstimate || this.usedBytes <= maxBytes);
