@@ -8,11 +8,12 @@ export const ROLES = ['primary', 'replica'] as const;
 export function standaloneForTests(): (
   role: (typeof ROLES)[number],
 ) => Promise<() => Promise<RawClient>> {
+  // On a busy machine, a script that copies 40 MB can exceed the default time limit.
   const cluster = clusterForTests(`
 apiVersion: holdfast.dev/v1alpha1
 kind: MemoryCluster
 metadata: {name: shop}
-spec: {clusterMode: false, tlsEnabled: false, engineVersion: "8.0", numReplicasPerShard: 1}
+spec: {clusterMode: false, tlsEnabled: false, engineVersion: "8.0", numReplicasPerShard: 1, maxStallMs: 20000}
 `);
   return async (role) => {
     const primary = await cluster.primaryOf('0001');
