@@ -63,9 +63,10 @@ export interface LuaFunction {
 
 /**
  * The result of a run. A reply is available unless the run is 'paused'. It is an error reply if the run 'failed', or if
- * it failed after the memory limit had refused an allocation or the reply ('out-of-memory').
+ * it failed after the memory limit had refused an allocation or the reply ('out-of-memory'). A script that caught such
+ * an error and then returned has 'recovered'.
  */
-export type LuaOutcome = 'done' | 'failed' | 'paused' | 'out-of-memory';
+export type LuaOutcome = 'done' | 'failed' | 'paused' | 'out-of-memory' | 'recovered';
 
 export interface LuaOptions {
   readonly limitBytes: number;
@@ -100,7 +101,7 @@ interface Exports {
 /** redis.log truncates longer messages, as in Redis. */
 const MAX_LOGGED_BYTES = 1024;
 
-const OUTCOMES: readonly LuaOutcome[] = ['done', 'failed', 'paused', 'out-of-memory'];
+const OUTCOMES: readonly LuaOutcome[] = ['done', 'failed', 'paused', 'out-of-memory', 'recovered'];
 const CHECKS = { 'go-on': 0, kill: 1, pause: 2 } as const;
 const ALLOWED = { no: 0, yes: 1, unknown: -1 } as const;
 

@@ -174,3 +174,16 @@ test.each(['LRANGE list 0 -1', 'SUNION set', 'COPY list new'])(
     expect(client.send('LLEN', 'list')).toBe(':300\r\n');
   },
 );
+
+test.each(['LRANGE list 0 -1', 'SUNION set', 'COPY list new'])(
+  'a transaction deletes nothing after its script has caught the limit error of %s',
+  (line) => {
+    const { host, client } = start();
+    host.endTurn();
+    client.send('MULTI');
+    client.send('EVAL', 'redis.pcall(unpack(ARGV)) return 1', 0, ...line.split(' '));
+    client.send('DEL', 'list');
+    expect(client.send('EXEC')).toMatch(/^-EXECABORT .* OOM Script ended and rolled back/);
+    expect(client.send('LLEN', 'list')).toBe(':300\r\n');
+  },
+);

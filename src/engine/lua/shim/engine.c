@@ -12,7 +12,7 @@
 #include "lualib.h"
 #include "shim.h"
 
-enum { DONE, FAILED, PAUSED, OUT_OF_MEMORY };
+enum { DONE, FAILED, PAUSED, OUT_OF_MEMORY, RECOVERED };
 
 int luaopen_cjson(lua_State *L), luaopen_struct(lua_State *L), luaopen_cmsgpack(lua_State *L), luaopen_bit(lua_State *L);
 
@@ -316,7 +316,7 @@ static int proceed(int arguments) {
   /* A script that caught the memory error also leaves a full heap, in which nothing could be compiled. */
   if (starved) lua_gc(state, LUA_GCCOLLECT, 0);
   if (!fits) return OUT_OF_MEMORY;
-  if (status == 0) return DONE;
+  if (status == 0) return starved ? RECOVERED : DONE;
   return starved ? OUT_OF_MEMORY : FAILED;
 }
 

@@ -128,6 +128,15 @@ test.each([
   expect(client.send('GET', 'k')).toBe(`$3\r\n${value}\r\n`);
 });
 
+test('a script that catches the memory error and returns keeps no write', () => {
+  const { host, client } = start(0);
+  host.node.settings.set('maxmemory', '8mb');
+  const body = "pcall(string.rep, 'x', 1e8) return 1";
+  expect(evaluate(host, client, body)).toBe(':1\r\n');
+  expect(evaluate(host, client, `${WRITE} ${body}`)).toMatch(/^-OOM Script ended and rolled back/);
+  expect(client.send('GET', 'k')).toBe('$3\r\nold\r\n');
+});
+
 test('a script that cannot be undone logs nothing of its unit, and the keyspace is reloaded', () => {
   const { host, client } = start();
   client.send('HSET', 'h', 'f', 'x'.repeat(5000));

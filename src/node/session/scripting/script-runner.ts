@@ -304,15 +304,16 @@ export class ScriptRunner implements LuaHost {
       return;
     }
     this.#releaseMemory(call, outcome);
-    this.#hasExceeded ||= outcome === 'out-of-memory';
+    this.#hasExceeded ||= outcome === 'out-of-memory' || outcome === 'recovered';
     if (this.#endedWith !== null) {
       // After a kill the interpreter's error also names the script and the line, as in Redis.
       this.#fail(this.#isKilled ? errorOf(engine) : this.#endedWith);
       return;
     }
-    // Redis has no such limit, so a script cannot be expected to be safe when it fails there.
-    if (outcome === 'out-of-memory' && this.#budget.hasWritten) {
-      this.#fail(errorOf(engine));
+    // Redis has no such limit, so neither the script's writes nor the rest of its transaction are prepared for it.
+    if (this.#hasExceeded && (this.#budget.hasWritten || this.#runner.session.inTransaction)) {
+      const hasReturned = outcome === 'done' || outcome === 'recovered';
+      this.#fail(hasReturned ? ERRORS.scriptTooLarge : errorOf(engine));
       return;
     }
     if (this.#repeatsError(engine)) {
@@ -325,8 +326,6 @@ export class ScriptRunner implements LuaHost {
       this.#fail(MEMORY_ERRORS.reply(reply.maxBytes));
       return;
     }
-    // A script that returns has handled the error.
-    if (outcome === 'done') this.#hasExceeded = false;
     this.#cleanUp();
   }
 
