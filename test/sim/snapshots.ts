@@ -26,6 +26,7 @@ export class SimSnapshotFiles implements SnapshotFiles {
   #stored: Stored[] = [];
   readonly #damaged = new Set<Stored>();
   #readsAhead = 0;
+  #isHung = false;
   #sinks = new Set<SimSink>();
   /** The most recently created sink. */
   #newest: SimSink | null = null;
@@ -57,21 +58,38 @@ export class SimSnapshotFiles implements SnapshotFiles {
   }
 
   create(index: number, term: number): SnapshotSink {
-    const sink: SimSink = new SimSink((bytes, done) => {
-      if (sink === this.#own) this.onPublish(index, term);
-      this.#world.after(this.#world.between(...this.publishMs), () => {
-        if (!this.#sinks.delete(sink)) return;
-        if (this.#isFull()) {
-          this.deliver(() => done(new Error('no space left')));
-          return;
-        }
-        this.#store({ index, term, sizeBytes: bytes.length, bytes });
-        this.deliver(() => done(null));
-      });
-    });
+    const sink: SimSink = new SimSink(
+      () => this.#isHung,
+      (bytes, done) => {
+        if (sink === this.#own) this.onPublish(index, term);
+        this.#world.after(this.#world.between(...this.publishMs), () => {
+          if (!this.#sinks.delete(sink)) return;
+          if (this.#isFull()) {
+            this.deliver(() => done(new Error('no space left')));
+            return;
+          }
+          this.#store({ index, term, sizeBytes: bytes.length, bytes });
+          this.deliver(() => done(null));
+        });
+      },
+    );
     this.#sinks.add(sink);
     this.#newest = sink;
     return sink;
+  }
+
+  /** Leaves all further bytes pending, until the returned function is called. */
+  hang(): () => void {
+    this.#isHung = true;
+    return () => {
+      this.#isHung = false;
+      for (const sink of this.#sinks) sink.pendingBytes = 0;
+      this.deliver(this.onLoaded);
+    };
+  }
+
+  get pendingBytes(): number {
+    return this.#newest?.pendingBytes ?? 0;
   }
 
   /** Marks the newest sink as a snapshot of the member's own keyspace. */
@@ -120,16 +138,22 @@ export class SimSnapshotFiles implements SnapshotFiles {
 }
 
 class SimSink implements SnapshotSink {
-  readonly pendingBytes = 0;
+  pendingBytes = 0;
+  readonly #isHung: () => boolean;
   readonly #bytes = new ByteWriter();
   readonly #publish: (bytes: Uint8Array, done: (error: Error | null) => void) => void;
 
-  constructor(publish: (bytes: Uint8Array, done: (error: Error | null) => void) => void) {
+  constructor(
+    isHung: () => boolean,
+    publish: (bytes: Uint8Array, done: (error: Error | null) => void) => void,
+  ) {
     this.#publish = publish;
+    this.#isHung = isHung;
   }
 
   write(bytes: Uint8Array): void {
     this.#bytes.raw(bytes);
+    if (this.#isHung()) this.pendingBytes += bytes.length;
   }
 
   publish(done: (error: Error | null) => void): void {
@@ -138,5 +162,6 @@ class SimSink implements SnapshotSink {
 
   abandon(): void {
     this.#bytes.clear();
+    this.pendingBytes = 0;
   }
 }

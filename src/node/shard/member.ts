@@ -210,13 +210,14 @@ export class Member implements MemberState {
     this.raft.tick(now);
     if (!this.#ports.peers.isUp(this.raft.leaderId)) this.raft.leaderIsDisconnected();
     this.role.switchOverIfUnfit(now, stalled);
-    if (this.gate.allows('deletion', now)) {
+    if (this.gate.allows('deletion', now) && !this.snapshots.isBacklogged) {
       this.keyspace.nowMs = this.shardTimeMs();
       if (this.activeExpire) {
         this.#expiry.tick(this.#clients.settings.number('active-expire-effort'));
       }
       evictOver(this.keyspace, this.#clients.node.memory.dataLimitBytes, this.#ports.clock);
     }
+    this.applier.tick(now);
     this.#formatEntries.tick(now);
     this.#checkpoints.tick(now);
     this.convergence.tick(now);
@@ -555,6 +556,7 @@ export class Member implements MemberState {
       },
       checkpoint: (index, term) => this.#checkpoints.applied(index, term),
       digest: (digest) => this.snapshots.confirmed(digest),
+      mustWait: () => this.snapshots.isBacklogged,
       lost: () => this.role.rebuild(),
     };
   }

@@ -32,6 +32,7 @@ export interface GateMember {
   readonly keyspace: Keyspace;
   readonly batches: Batches;
   readonly tiering: { readonly delaysWrites: boolean } | null;
+  readonly snapshots: { readonly isBacklogged: boolean };
   readonly raft: { majorityFreeBytes(): number };
   readonly slotMigration: { readonly migrations: Migrations };
 }
@@ -58,7 +59,7 @@ type Blocker =
   | 'diskFull'
   /** Uncommitted writes or pending replies are at their limit (W9). */
   | 'overloaded'
-  /** Search indexes, compaction or the tier are behind the writes. */
+  /** Search indexes, compaction, a snapshot or the tier are behind the writes. */
   | 'backlog'
   /** A slot migration needs all keys to stay. */
   | 'keysKept'
@@ -123,10 +124,14 @@ export class WriteGate implements WriteRules {
     return this.pause.isOn(this.#host.turnMs) || this.#host.following.mode.isFollowing;
   }
 
-  /** Commands that change keys must wait for compaction or for the tier. */
+  /** Commands that change keys must wait for compaction, a snapshot's disk writes or the tier. */
   get delaysChanges(): boolean {
-    const { keyspace, tiering } = this.#member;
-    return keyspace.needsCompaction || (tiering !== null && tiering.delaysWrites);
+    const { keyspace, snapshots, tiering } = this.#member;
+    return (
+      keyspace.needsCompaction ||
+      snapshots.isBacklogged ||
+      (tiering !== null && tiering.delaysWrites)
+    );
   }
 
   /** Commands that need memory must wait until flushed keys are freed, which can take until the end of a snapshot. */

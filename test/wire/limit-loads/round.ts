@@ -130,6 +130,7 @@ async function checkData(
   jobs: string[],
 ) {
   const rest = await run(observer.socket, [['LRANGE', 'queue', 0, -1]]);
+  expect([rest.isClosed, ...rest.errors], 'L3: an idle client is served').toEqual([false]);
   const found = [...outcomes, rest].flatMap((outcome) => outcome.jobs);
   const unread = outcomes.filter((outcome) => outcome.isClosed && outcome.jobs.length === 0).length;
   expect(new Set(found).size, 'no job is delivered twice').toBe(found.length);

@@ -239,6 +239,11 @@ export class ClientMemory {
     this.refresh();
   }
 
+  /** Measures whether the process is about to reach its limit. It changes nothing, so a command may be running. */
+  isExhausted(): boolean {
+    return (this.measureFreeBytes?.() ?? this.freeBytes) < 2 * REQUEST_RESERVE_BYTES;
+  }
+
   /** Ends the waits that would last too long. Call it at each tick, and then read the limits again. */
   enforce(nowMs: number): void {
     const elapsedMs = Math.min(MAX_CHECK_MS, nowMs - this.#checkedAtMs);

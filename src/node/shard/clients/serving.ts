@@ -426,7 +426,8 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     const { batches, caughtUpOnce, raft, rebuilding, leaderContactMs } = this.#member;
     if (batches.inFlightCount > 0 || !caughtUpOnce || raft.leaderId === '' || rebuilding)
       return false;
-    return this.clock.monotonicMs() - leaderContactMs <= this.#limits.replicaMaxStalenessMs;
+    const freshMs = Math.min(leaderContactMs, this.#member.applier.heldSinceMs);
+    return this.clock.monotonicMs() - freshMs <= this.#limits.replicaMaxStalenessMs;
   }
 
   /** No leader is known, and that has been so for less than `leaderlessParkMs`. */

@@ -57,13 +57,15 @@ export interface EntryApplierEvents extends DecoderEvents {
   applied(index: number, term: number): void;
   /** Effects executed here were replaced by another leader's: the owner must call {@link EntryApplier.rebuild}. */
   lost(): void;
+  /** The keyspace must not change now. The owner calls {@link EntryApplier.run} again when it may. */
+  mustWait(): boolean;
 }
 
 /** The most committed entries that are queued in memory. A larger backlog is read from disk again. */
 const MAX_BACKLOG_ENTRIES = 10_000;
 /** The entry bytes read and applied in one slice (about a millisecond), so that other work can run in between. */
 const SLICE_BYTES = 1 << 20;
-/** The most entry bytes that stay queued while the applier waits for the tier. */
+/** The most entry bytes that stay queued while the applier waits. */
 const MAX_WAITING_BYTES = 8 << 20;
 /** An entry counts as long after this many slices of loads, which take about 20 ms each. */
 const LONG_ENTRY_SLICES = 5;
@@ -90,6 +92,8 @@ export class EntryApplier {
   #paused: { readonly entry: Entry; slices: number } | null = null;
   /** The snapshot that is being loaded. No entry is applied until it is complete. */
   #restore: Restore | null = null;
+  /** The tick at which entries began to wait for a snapshot. Infinity once they are all applied. */
+  heldSinceMs = Infinity;
   /** Bytes of entries applied since the last checkpoint. */
   bytesSinceCheckpoint = 0;
   /** The least that an empty effects entry adds to that, so that idle entries cannot fill a disk. */
@@ -153,6 +157,11 @@ export class EntryApplier {
     return this.#paused !== null && this.#paused.slices >= LONG_ENTRY_SLICES;
   }
 
+  tick(nowMs: number): void {
+    if (this.caughtUp) this.heldSinceMs = Infinity;
+    else if (this.#mustWait) this.heldSinceMs = Math.min(this.heldSinceMs, nowMs);
+  }
+
   /** Allows the next slice of loads. Call it in each event-loop iteration, after parked commands were retried. */
   turnStarted(): void {
     this.#ahead?.startSlice();
@@ -184,6 +193,7 @@ export class EntryApplier {
       this.#forgetQueue();
       return true;
     }
+    if (this.#mustWait) return this.#waitWithQueue();
     if (this.#mustYield) return true;
     if (this.#paused !== null) return this.#resume(this.#paused);
     const next = this.appliedIndex + 1;
@@ -233,6 +243,11 @@ export class EntryApplier {
     this.#decoder.begin(head);
   }
 
+  /** A primary has already executed its entries. */
+  get #mustWait(): boolean {
+    return this.#keyspace?.recording === false && this.#events.mustWait();
+  }
+
   /** This event-loop iteration has used its slice of loads. A paused entry always has. */
   get #mustYield(): boolean {
     return this.#ahead?.isSliceOver === true && this.#keyspace?.recording === false;
@@ -265,8 +280,9 @@ export class EntryApplier {
     return !this.caughtUp;
   }
 
-  /** False if the entry must wait for the tier. A primary has already executed its entries. */
+  /** False if the entry must wait for a snapshot or the tier. */
   #isReady(entries: readonly Entry[], at: number): boolean {
+    if (this.#mustWait) return false;
     if (this.#ahead === null || this.#keyspace?.recording === true) return true;
     return this.#ahead.isReady(entries, at);
   }

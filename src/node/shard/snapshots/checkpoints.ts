@@ -48,7 +48,10 @@ const RESTED_FREE_FRACTION = 1 / 8;
 export interface CheckpointOwner {
   readonly settings: Settings | null;
   readonly vectors: VectorStore;
-  readonly host: { readonly statistics: { readonly processed: number } };
+  readonly host: {
+    readonly statistics: { readonly processed: number };
+    readonly clientMemory: { isExhausted(): boolean };
+  };
   /** The format level that the log, and therefore a snapshot, may use. */
   readonly formatLevel: number;
   /** The member is the primary and runs commands. */
@@ -109,6 +112,7 @@ export class Checkpoints {
     const sizes = {
       logBytes: () => parts.applier.bytesSinceCheckpoint,
       commandCount: () => owner.host.statistics.processed,
+      lacksMemory: () => owner.host.clientMemory.isExhausted(),
       disk: ports.disk,
       freeBytes: () => Math.min(ports.disk.freeBytes, raft.minFreeBytes()),
     };
@@ -198,6 +202,7 @@ export class Checkpoints {
       published: ({ index, sizeBytes }, tookMs) =>
         events.snapshotPublished(index, sizeBytes, tookMs),
       discarded: (index, reason) => events.snapshotDiscarded(index, reason),
+      overflowed: (index) => this.request(Math.max(this.#requestedIndex, index)),
       damaged: () => this.#fallBack(),
       differs: (index) => events.snapshotDiffers(index),
       compared: (index, isEqual) => this.#parts.convergence.compared(index, isEqual),

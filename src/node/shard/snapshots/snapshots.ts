@@ -39,6 +39,8 @@ const SCAN_RECORDS_IN_TICK = 20_000;
 const MAX_DEAD_BYTES = 1 << 20;
 /** The scan pauses while more than this is encoded but not written. */
 const MAX_PENDING_BYTES = 4 << 20;
+/** A change to a key that the scan has not reached encodes the old value at once, so changes pause above this. */
+const BACKLOG_BYTES = 8 << 20;
 /** How long a file is kept for a reader outside the cluster, such as a backup job. It does not need the log. */
 const HELD_MS = 60_000;
 /** A fetch without progress for this long can be replaced by a fetch of another file. */
@@ -70,6 +72,8 @@ export interface SnapshotsOptions extends Load {
   readonly logIsShort: () => boolean;
   /** The least free disk space of any voter that this member knows about. */
   readonly freeBytes: () => number;
+  /** The process is about to reach its memory limit. */
+  readonly lacksMemory: () => boolean;
   /** The keyspace differs from the primary's, so the next file is fetched instead of created. */
   readonly keyspaceDiffers: () => boolean;
 }
@@ -90,6 +94,8 @@ export interface SnapshotsEvents {
   started(index: number): void;
   published(file: SnapshotFile, tookMs: number): void;
   discarded(index: number, reason: string): void;
+  /** The snapshot is discarded for lack of memory, and should be repeated. */
+  overflowed(index: number): void;
   /** A local file became unreadable and was deleted. */
   damaged(): void;
   /** This member's keyspace, or a fetched file, differs from the primary's data at the same entry. */
@@ -106,6 +112,8 @@ interface Making {
   readonly startedMs: number;
   readonly sizeBytes: () => number;
   state: 'scanning' | 'scanned' | 'publishing';
+  /** One command or entry has encoded more than fits in memory, so the file was discarded. */
+  hasOverflowed: boolean;
 }
 
 export class Snapshots {
@@ -167,6 +175,11 @@ export class Snapshots {
     return this.#making?.state === 'scanning';
   }
 
+  /** The keyspace must not change until the disk has caught up with the scan. */
+  get isBacklogged(): boolean {
+    return this.#making !== null && this.#making.sink.pendingBytes > BACKLOG_BYTES;
+  }
+
   /** A fetch is in progress; ticks request its chunks. */
   get fetching(): boolean {
     return this.#fetch !== null;
@@ -226,6 +239,7 @@ export class Snapshots {
     const writer = new SnapshotWriter(whole, (bytes) => {
       sink.write(bytes);
       sizeBytes += bytes.length;
+      this.#checkMemory();
     });
     const making: Making = {
       head,
@@ -234,6 +248,7 @@ export class Snapshots {
       startedMs: clock.monotonicMs(),
       sizeBytes: () => sizeBytes,
       state: 'scanning',
+      hasOverflowed: false,
     };
     this.#making = making;
     writer.begin(keyspace, this.#options.vectors.save());
@@ -305,6 +320,10 @@ export class Snapshots {
 
   tick(nowMs: number): void {
     this.#pace.observe(nowMs);
+    if (this.#making?.hasOverflowed === true) {
+      this.#events.overflowed(this.#making.head.index);
+      this.#abandonMaking('too little memory for the values that one command changed');
+    }
     if (this.#making?.state === 'scanning') this.#scan(this.#making, nowMs);
     if (this.#options.settledIndex() >= this.#digest.index) this.#useDigest(nowMs);
     this.#fetch?.tick(nowMs);
@@ -322,6 +341,13 @@ export class Snapshots {
   /** Abandons the snapshot in progress, because the keyspace may no longer match the log. */
   abandon(reason: string): void {
     if (this.#making !== null && this.#making.state !== 'publishing') this.#abandonMaking(reason);
+  }
+
+  /** The scan cannot end within a command, so the next tick ends it. */
+  #checkMemory(): void {
+    if (this.#making === null || !this.isBacklogged || !this.#options.lacksMemory()) return;
+    this.#making.hasOverflowed = true;
+    this.#making.sink.abandon();
   }
 
   #scan(making: Making, nowMs: number): void {
@@ -351,7 +377,7 @@ export class Snapshots {
     const endMs = clock.monotonicMs() + sliceMs;
     let records = maxRecords;
     while (records > 0 && making.sink.pendingBytes <= MAX_PENDING_BYTES) {
-      if (making.writer.step(SCAN_RECORDS, false)) {
+      if (making.writer.step(SCAN_RECORDS, false) && !making.hasOverflowed) {
         making.state = 'scanned';
         return;
       }

@@ -1,0 +1,53 @@
+/** Tests the memory of a snapshot whose disk is slower than the changes to keys that its scan has not reached. */
+import { expect, test } from 'vitest';
+import { ask, pass } from './clients/ask.ts';
+import { SimShard } from './parts/shard.ts';
+
+const KEYS = Array.from({ length: 3000 }, (_, at) => `{k}${at}`);
+
+/** Starts a snapshot of 24 MB, which the member with this role cannot write. */
+function start(role: string) {
+  const shard = new SimShard({
+    seed: 231,
+    kinds: ['data', 'data', 'log'],
+    limits: { snapshotLogBytes: 1 << 30 },
+  });
+  const primary = shard.ready();
+  const client = shard.connect(primary);
+  for (const key of KEYS) client.command('SETRANGE', key, '8000', 'x');
+  shard.world.runUntilDone(() => client.replies.length === KEYS.length, 10_000);
+  const [slow] = shard.members.filter((one) => one.kind === 'data' && one.member?.state === role);
+  const resume = slow.disk.snapshots.hang();
+  shard.ask(primary, (member) => member.checkpoint());
+  pass(shard, 200);
+  return { shard, client, slow, resume };
+}
+
+test.each(['primary', 'replica'])('deletions on a %s wait for its snapshot file', (role) => {
+  const { shard, client, slow, resume } = start(role);
+  for (let at = 0; at < KEYS.length; at += 100) {
+    client.command('DEL', ...KEYS.slice(at, at + 100));
+    pass(shard, 20);
+  }
+  expect(slow.disk.snapshots.pendingBytes).toBeGreaterThan(8 << 20);
+  expect(slow.disk.snapshots.pendingBytes).toBeLessThan(10 << 20);
+  pass(shard, 6000);
+  const isFresh = () => slow.member?.state === 'replica' && slow.member.host.freshReplica;
+  expect(isFresh()).toBe(false);
+  resume();
+  pass(shard, 2000);
+  expect(isFresh()).toBe(role === 'replica');
+  expect(slow.member?.keyspace.size).toBe(0);
+  expect(slow.disk.snapshots.files[0].sizeBytes).toBeGreaterThan(24e6);
+});
+
+test('a snapshot is repeated if one command changes more than the free memory can hold', () => {
+  const { shard, client, slow, resume } = start('primary');
+  shard.ask(slow, ({ host }) => (host.clientMemory.measureFreeBytes = () => 30 << 20));
+  ask(shard, client, 'DEL', ...KEYS);
+  expect(slow.disk.snapshots.pendingBytes).toBeLessThan(9 << 20);
+  resume();
+  pass(shard, 2000);
+  expect(slow.disk.snapshots.files).toHaveLength(1);
+  expect(slow.disk.snapshots.files[0].sizeBytes).toBeLessThan(1e6);
+});
