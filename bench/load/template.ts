@@ -148,7 +148,7 @@ export class Batch {
   }
 }
 
-function writeDigits(bytes: Uint8Array, offset: number, number: number): void {
+export function writeDigits(bytes: Uint8Array, offset: number, number: number): void {
   let rest = number;
   for (let at = offset + DIGITS - 1; at >= offset; at--) {
     const higher = (rest / 10) | 0;

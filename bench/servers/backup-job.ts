@@ -12,6 +12,7 @@ const POLL_MS = 100;
 export async function runBackupJob(
   directory: string,
   task: Task,
+  onStarted?: (pid: number) => void,
 ): Promise<{ readonly report: Report; readonly seconds: number; readonly peakBytes: number }> {
   const file = join(directory, 'task.json');
   writeFileSync(file, JSON.stringify(task));
@@ -20,6 +21,7 @@ export async function runBackupJob(
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const { pid } = child;
+  if (pid !== undefined) onStarted?.(pid);
   let peakBytes = 0;
   const poller = setInterval(() => {
     const [, kilobytes = '0'] = /VmHWM:\s+(\d+)/.exec(statusOf(pid ?? 0)) ?? [];
