@@ -22,6 +22,7 @@ import { idle } from './groups/idle.ts';
 import { ioThreadsGroup } from './groups/io-threads.ts';
 import { json } from './groups/json.ts';
 import { large } from './groups/large.ts';
+import { largeCommands } from './groups/large-commands.ts';
 import { largeShard } from './groups/large-shard.ts';
 import { loginStorms } from './groups/login-storms.ts';
 import { memory } from './groups/memory.ts';
@@ -62,6 +63,7 @@ const GROUPS: readonly Group[] = [
   scaling,
   stalls,
   large,
+  largeCommands,
   largeShard,
   addressUnits,
   tiering,
