@@ -42,8 +42,8 @@ export const MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'src/node/raft/leader/leader.ts',
-        find: 'tally.add(core.durability.durableIndex);',
-        replace: 'tally.add(core.log.lastIndex);',
+        find: 'leadership, core.durability.durableIndex);',
+        replace: 'leadership, log.lastIndex);',
       },
     ],
   },

@@ -174,6 +174,7 @@ const clients: Row = {
       {
         p50: quantile(0.5, 'commit_duration_seconds'),
         p99: quantile(0.99, 'commit_duration_seconds'),
+        'p99 of {{stage}}': quantile(0.99, 'commit_stage_duration_seconds', 'stage, le'),
       },
       'The time until a write is on disk on a majority of the members. The reply waits for this, unless the cluster has `durability: async`.',
     ),

@@ -234,6 +234,11 @@ export const METRICS = {
     type: 'histogram',
     help: 'Time until a batch of writes is on disk on a majority of the members, which its replies wait for. Sampled.',
   },
+  commitStageDurationSeconds: {
+    type: 'histogram',
+    label: 'stage',
+    help: "Time that a batch of writes spends in each stage of its commit: batching (waiting for the previous batch), replication (the network and the followers' disks) and primary_disk (the rest).",
+  },
   oldestUncommittedSeconds: {
     type: 'gauge',
     help: 'Age of the oldest write that is not yet on disk on a majority of the members; 0 if there is none.',

@@ -98,6 +98,7 @@ const SAMPLE: MetricsSample = {
   trackedKeys: 0,
   commandThreadCpuSecondsTotal: 3.5,
   commitDurationSeconds: syncs,
+  commitStageDurationSeconds: { batching: syncs },
   oldestUncommittedSeconds: 0,
   logSizeBytes: 64,
   logDiskSizeBytes: 1024,

@@ -109,6 +109,12 @@ export class Raft {
     return this.#core.durability.durableIndex;
   }
 
+  /** The index that would be committed if this leader's own disk had the whole log; 0 on other members. */
+  get replicatedIndex(): number {
+    const { leadership, log } = this.#core;
+    return leadership === null ? 0 : leader.majorityIndex(this.#core, leadership, log.lastIndex);
+  }
+
   /** The size of the entries that were submitted to this member's disk and are not yet durable. */
   get unsyncedBytes(): number {
     return this.#core.durability.unsyncedBytes;

@@ -503,6 +503,7 @@ export class Member implements MemberState {
     let more = true;
     for (let slices = 4; more && slices > 0; slices--) more = this.applier.run();
     this.lags.poll();
+    this.lags.stages.poll(this.raft.replicatedIndex);
     this.raft.applied(this.applier.releasedIndex);
     this.keyspace.committed(this.batches.committedNumber);
     return more || this.raft.commitIndex > this.applier.committedIndex;

@@ -182,6 +182,7 @@ function replicationMetrics(member: Member | null, sources: SampleSources) {
     voters,
     votersInTouch,
     commitDurationSeconds: member?.lags.commits ?? NO_DURATIONS,
+    commitStageDurationSeconds: member?.lags.stages.durations ?? {},
     oldestUncommittedSeconds: member?.lags.uncommittedSeconds ?? 0,
     throttledSecondsTotal: member?.lags.throttledSeconds ?? 0,
   };

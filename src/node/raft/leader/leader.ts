@@ -196,13 +196,18 @@ export function onThreadHeartbeatAck(
   acknowledged(core, leadership, follower, sentMs);
 }
 
+/** Returns the highest index that a majority of the voters has on disk, if the leader has `ownIndex`. */
+export function majorityIndex({ tally }: Core, leadership: Leadership, ownIndex: number): number {
+  tally.clear();
+  tally.add(ownIndex);
+  for (const follower of leadership.followers) if (follower.voter) tally.add(follower.match);
+  return tally.reached();
+}
+
 /** Commits the highest entry that is durable on a majority of the voters, if it is from the current term. */
 export function commitByCounting(core: Core, leadership: Leadership): void {
-  const { log, tally } = core;
-  tally.clear();
-  tally.add(core.durability.durableIndex);
-  for (const follower of leadership.followers) if (follower.voter) tally.add(follower.match);
-  const index = tally.reached();
+  const { log } = core;
+  const index = majorityIndex(core, leadership, core.durability.durableIndex);
   // Terms never decrease along the log, so every entry from firstIndex on is from the current term.
   if (index < leadership.firstIndex || index <= log.commitIndex) return;
   core.log.commitTo(index);

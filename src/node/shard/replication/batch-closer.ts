@@ -2,6 +2,7 @@
 import type { Clock } from '#base/clock.ts';
 import type { ClientSide } from '#node/shard/clients/client-side.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
+import type { CommitStages } from './commit-stages.ts';
 
 interface BatchingMember
   extends Pick<
@@ -16,6 +17,7 @@ interface BatchingMember
     | 'slotMigration'
     | 'state'
   > {
+  readonly lags: { readonly stages: CommitStages };
   readonly followingRequests: { readonly hasPending: boolean };
   readonly host: Pick<ClientSide, 'awaitsCopies' | 'turnMs'>;
 }
@@ -51,6 +53,7 @@ export class BatchCloser {
 
   closeIfDue(): void {
     if (this.isDue) this.close();
+    else if (this.#member.keyspace.effects.length > 0) this.#member.lags.stages.waits();
   }
 
   close(): void {
@@ -62,6 +65,7 @@ export class BatchCloser {
     const timeMs = member.shardTimeMs();
     migrations.pass();
     if (!batches.close(member.raft, keyspace.effects, timeMs, nowMs)) return;
+    member.lags.stages.closed();
     migrations.batchClosed();
     member.applier.shardTimeMs = timeMs;
     keyspace.openBatch = batches.openNumber;

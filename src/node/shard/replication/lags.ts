@@ -8,6 +8,7 @@ import { Histogram } from '#base/histogram.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import type { Batches } from './batches.ts';
 import { LogTimes } from './log-times.ts';
+import { CommitStages } from './commit-stages.ts';
 
 /** One of this many batches is timed. */
 const TIMED_EVERY = 4;
@@ -15,6 +16,7 @@ const TIMED_EVERY = 4;
 export class Lags {
   /** The time from the close of a batch to its commit. */
   readonly commits = new Histogram();
+  readonly stages: CommitStages;
   throttledSeconds = 0;
   readonly #batches: Batches;
   readonly #clock: Clock;
@@ -28,6 +30,7 @@ export class Lags {
   constructor(batches: Batches, clock: Clock) {
     this.#batches = batches;
     this.#clock = clock;
+    this.stages = new CommitStages(batches, clock);
   }
 
   /** @param throttled client input is throttled because too much data waits for its commit. */
