@@ -332,3 +332,25 @@ test('a fetched snapshot that arrives after the log has passed it still counts f
   expect(late.raft?.snapshotIndex).toBe(offered.index);
   expectLevel(shard);
 });
+
+test.each(['primary', 'followers'])(
+  'small commits that fill the 4 KiB sectors of the %s cause a snapshot',
+  (role) => {
+    const shard = new SimShard({
+      seed: 230,
+      kinds: ['data', 'data', 'log'],
+      limits: { snapshotLogBytes: 100_000, diskReserveBytes: 1000 },
+    });
+    const primary = shard.ready();
+    for (const { disk } of shard.members.filter(
+      (one) => (one === primary) === (role === 'primary'),
+    ))
+      disk.maxFillerBytes = 3584;
+    write(shard, shard.connect(primary), 0, 40);
+    pass(shard, 2000);
+    expect(indexes(primary)).toEqual([]);
+    for (const { disk } of shard.members) disk.freeBytes = 300_000;
+    pass(shard, 5000);
+    expect(primary.member?.snapshots.madeCount).toBe(1);
+  },
+);

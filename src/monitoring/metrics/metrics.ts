@@ -216,7 +216,10 @@ export const METRICS = {
     type: 'counter',
     help: 'Number of key lookups by read commands that did not find the key.',
   },
-  logAppendBytesTotal: { type: 'counter', help: 'Bytes written to the transaction log.' },
+  logAppendBytesTotal: {
+    type: 'counter',
+    help: 'Bytes written to the transaction log, without the fillers of 4 KiB sectors.',
+  },
   logAppendEntriesTotal: { type: 'counter', help: 'Entries written to the transaction log.' },
   commandThreadCpuSecondsTotal: {
     type: 'counter',

@@ -131,6 +131,8 @@ class CrashRun {
   #open(): void {
     const { disk } = this;
     disk.eager = true;
+    // A volume can be cloned to a disk of another type.
+    disk.sectorBytes = this.#random.chance(0.5) ? 4096 : 512;
     const keys = this.#keys();
     const snapshots = openSnapshots({ directory: '/snapshots', files: disk, keys });
     const { log, recovered } = openLog({
@@ -365,7 +367,7 @@ function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-const SEEDS = Number(process.env.LOG_CRASH_SEEDS ?? 6);
+const SEEDS = Number(process.env.LOG_CRASH_SEEDS ?? 8);
 
 test('after any crash the log holds every write reported as durable, and only requested writes', async () => {
   let maxSegments = 0;

@@ -20,6 +20,8 @@ export interface DiskSpace {
 export interface Files {
   /** Appends, and writes to a file from {@link createAsync}, bypass the page cache. */
   readonly isDirect?: true;
+  /** The unit that the disk writes physically, and that a power cut can therefore destroy: 512 to 4,096 bytes. */
+  readonly sectorBytes: number;
   /** Returns zeros. The bytes for {@link append} and {@link writeAsync} must start such an array. */
   allocate(length: number): Uint8Array;
   /** Acquires an inter-process lock on `path`. The returned function releases it. */
@@ -81,6 +83,7 @@ export const FILE_MODE = 0o660;
 
 /** The implementation that uses the local file system. */
 export const nodeFiles: Files = {
+  sectorBytes: 512,
   allocate(length) {
     return new Uint8Array(length);
   },

@@ -17,7 +17,7 @@ import type { Files } from './files.ts';
 /** The version of segment files. The hard state file stores this value plus the format level of the entries. */
 export const FORMAT_VERSION = 2;
 export const SEGMENT_HEADER_BYTES = 4096;
-/** A batch starts at a multiple of this, so no write changes a sector that holds durable bytes. */
+/** A batch starts at a multiple of this, which is the smallest sector. Fillers complete a larger one. */
 export const BATCH_ALIGNMENT = 512;
 /** The size of the fields in a batch header. The authentication tag of encrypted records follows them. */
 const BATCH_FIELDS_BYTES = 64;
@@ -343,20 +343,23 @@ export class BatchEncoder {
   /** Bytes of header and records so far. */
   length = BATCH_HEADER_BYTES;
   recordCount = 0;
+  /** The empty batches that follow this one in `output`, to the end of its last sector. */
+  fillerCount = 0;
+  #lastRecordAt = 0;
   #segment: SegmentHeader = { ordinal: 0, generation: 0, salt: 0, sizeBytes: 0, cipher: null };
   #encrypted: Uint8Array = new Uint8Array(0);
-  readonly #memory: Pick<Files, 'allocate'>;
+  readonly #memory: Pick<Files, 'allocate' | 'sectorBytes'>;
 
-  constructor(memory: Pick<Files, 'allocate'>, capacityBytes: number) {
+  constructor(memory: Pick<Files, 'allocate' | 'sectorBytes'>, capacityBytes: number) {
     this.#memory = memory;
     this.bytes = memory.allocate(alignUp(capacityBytes, BATCH_ALIGNMENT));
     this.output = this.bytes;
     this.view = viewOf(this.bytes);
   }
 
-  /** Bytes of the whole batch on disk. */
+  /** Bytes of the whole batch on disk, with its fillers. */
   get paddedLength(): number {
-    return alignUp(this.length, BATCH_ALIGNMENT);
+    return alignUp(this.length, BATCH_ALIGNMENT) + this.fillerCount * BATCH_ALIGNMENT;
   }
 
   start(segment: SegmentHeader): void {
@@ -384,7 +387,14 @@ export class BatchEncoder {
 
   /** Completes the batch for file offset `offset`. The encoder supplies `length` and `recordCount`. */
   finish(header: Omit<BatchHeader, 'length' | 'recordCount'>, offset: number): void {
-    this.#reserve(0);
+    const { cipher, sizeBytes } = this.#segment;
+    const end = offset + alignUp(this.length, BATCH_ALIGNMENT);
+    const filledEnd = Math.min(
+      alignUp(end, this.#memory.sectorBytes),
+      sizeBytes - RESTART_RESERVE_BYTES,
+    );
+    this.fillerCount = Math.max(0, filledEnd - end) / BATCH_ALIGNMENT;
+    this.#reserve(this.paddedLength - this.length);
     const { view } = this;
     view.setUint32(0, BATCH_MAGIC, true);
     view.setUint32(12, this.length, true);
@@ -397,8 +407,25 @@ export class BatchEncoder {
     view.setUint32(60, 0, true);
     this.bytes.fill(0, this.length, this.paddedLength);
     sealBatch(this.bytes, view, 0, this.#segment);
-    const { cipher } = this.#segment;
+    for (let number = 0; number < this.fillerCount; number++)
+      this.#addFiller(end - offset + number * BATCH_ALIGNMENT, header.sequence + 1 + number);
     this.output = cipher === null ? this.bytes : this.#encrypt(cipher, offset);
+  }
+
+  /** A filler repeats the sync mark of its batch, because both are in one write. */
+  #addFiller(at: number, sequence: number): void {
+    const { bytes, view } = this;
+    bytes.copyWithin(at, 0, BATCH_FIELDS_BYTES);
+    view.setUint32(at + 12, BATCH_HEADER_BYTES, true);
+    setUint53(view, at + 16, sequence);
+    view.setUint32(at + 56, 0, true);
+    if (this.recordCount > 0) {
+      const record = this.#lastRecordAt;
+      const isTruncation = view.getUint8(record + 4) === RECORD_TRUNCATE;
+      setUint53(view, at + 32, getUint53(view, record + 16) - Number(isTruncation));
+      setUint53(view, at + 40, getUint53(view, record + 24));
+    }
+    sealBatch(bytes, view, at, this.#segment);
   }
 
   #encrypt(cipher: FileCipher, offset: number): Uint8Array {
@@ -407,6 +434,15 @@ export class BatchEncoder {
       this.#encrypted = this.#memory.allocate(bytes.length);
     encryptBatch(bytes, 0, length, cipher, offset, this.#encrypted);
     this.#encrypted.fill(0, length, paddedLength);
+    for (let at = alignUp(length, BATCH_ALIGNMENT); at < paddedLength; at += BATCH_ALIGNMENT)
+      encryptBatch(
+        bytes,
+        at,
+        BATCH_HEADER_BYTES,
+        cipher,
+        offset + at,
+        this.#encrypted.subarray(at),
+      );
     return this.#encrypted;
   }
 
@@ -423,6 +459,7 @@ export class BatchEncoder {
     view.setUint32(at + 8, payloadBytes, true);
     setUint53(view, at + 16, index);
     setUint53(view, at + 24, term);
+    this.#lastRecordAt = at;
     this.length = end;
     this.recordCount++;
     return at;

@@ -43,7 +43,7 @@ const HOUSEKEEPING_MS = 1000;
 /** Counters since the log was opened, for metrics. */
 export interface LogStatistics {
   readonly appendedEntries: number;
-  /** Bytes written in batches, padding included. */
+  /** Bytes written in batches, with their padding but without fillers. */
   readonly appendedBytes: number;
   /** The number of synced batch writes. */
   readonly syncs: number;
@@ -242,6 +242,11 @@ export class Log implements Disk, FeedLog {
   /** Free bytes of the disk, as last measured. Retained segments count as free, because they yield their space. */
   get diskFreeBytes(): number {
     return this.#supply.space.freeBytes + this.#supply.releasedBytes + this.retainedBytes;
+  }
+
+  /** See {@link Disk}. */
+  get maxFillerBytes(): number {
+    return this.#files.sectorBytes - BATCH_ALIGNMENT;
   }
 
   get totalBytes(): number {
@@ -481,7 +486,10 @@ export class Log implements Disk, FeedLog {
 
   /** The bytes left in the tail segment, excluding the space reserved for a restart record. */
   get #tailFreeBytes(): number {
-    return this.#tail.header.sizeBytes - RESTART_RESERVE_BYTES - this.#position;
+    // The longest entry must fit in an empty segment on every disk.
+    const reserveBytes =
+      this.#position === SEGMENT_HEADER_BYTES ? RESTART_RESERVE_BYTES : this.#files.sectorBytes;
+    return this.#tail.header.sizeBytes - reserveBytes - this.#position;
   }
 
   /** Switches to the next segment. Returns false if it is not ready. */
@@ -526,7 +534,7 @@ export class Log implements Disk, FeedLog {
     if (restart !== null) {
       // The restart must share a batch with the requests that it skipped, so only the segment size limits it.
       const length = this.#encoder.length + recordBytes(0);
-      if (length > this.#tailFreeBytes + RESTART_RESERVE_BYTES) return false;
+      if (length > this.#tail.header.sizeBytes - this.#position) return false;
       this.#encoder.restart(restart.index, restart.term);
       this.#restarting = true;
       request.restart = null;
@@ -566,7 +574,7 @@ export class Log implements Disk, FeedLog {
   #finish(step: Step): Request[] {
     this.#commit = step.commit;
     if (step.batch) {
-      const { view, length, paddedLength, recordCount } = this.#encoder;
+      const { view, length, paddedLength, recordCount, fillerCount } = this.#encoder;
       this.#index.startBatch(this.#tail.header.ordinal, this.#position, this.#position, length);
       visitRecords(view, 0, recordCount, this.#index);
       this.#position += paddedLength;
@@ -575,14 +583,14 @@ export class Log implements Disk, FeedLog {
         this.dropBefore(this.#index.firstIndex);
       }
       this.#restarting = false;
-      this.#sequence++;
+      this.#sequence += 1 + fillerCount;
       this.#unmarked = recordCount > 0;
       this.#busy = true;
       this.#watchForIdle();
       const durationMs = performance.now() - this.#startedMs;
       this.syncCount++;
       this.totalSyncMs += durationMs;
-      this.#appendedBytes += paddedLength;
+      this.#appendedBytes += paddedLength - fillerCount * BATCH_ALIGNMENT;
       this.#options.onSync(durationMs, paddedLength);
     }
     return this.#queue.splice(0, step.requests);

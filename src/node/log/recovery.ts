@@ -26,7 +26,6 @@ import {
   type BatchHeader,
   encryptBatch,
   rebindBatch,
-  RESTART_RESERVE_BYTES,
   SEGMENT_HEADER_BYTES,
   type SegmentHeader,
   visitRecords,
@@ -132,7 +131,7 @@ function isUsable({ files, segmentBytes, keys }: SegmentLocation, name: string):
 /** Creates the first segment of a new log. */
 export function createLog(location: SegmentLocation): RecoveredSegments {
   const index = new LogIndex(0, 0);
-  const tail = createTail(location, 1, 1, {
+  const { segment, position, sequence } = createTail(location, 1, 1, {
     index,
     commit: 0,
     sequence: 0,
@@ -144,9 +143,9 @@ export function createLog(location: SegmentLocation): RecoveredSegments {
     index,
     configEntries: [],
     commit: 0,
-    segments: [tail],
-    position: SEGMENT_HEADER_BYTES + BATCH_ALIGNMENT,
-    sequence: 1,
+    segments: [segment],
+    position,
+    sequence,
     nextGeneration: 2,
     cutBytes: 0,
   };
@@ -177,7 +176,7 @@ export function recoverLog(
     const nextGeneration = 1 + Math.max(...segments.map((segment) => segment.header.generation));
     const replay = new Replay(files, segments, findTail(files, segments));
     replay.run();
-    const { tail, end } = replay;
+    const { tail } = replay;
     const restart = restartAfter(replay);
     for (const empty of segments.splice(tail + 1)) {
       files.close(empty.file);
@@ -185,7 +184,13 @@ export function recoverLog(
     }
     const old = segments[tail];
     const state = { ...replay.state(), copy: replay.copyTail, restart };
-    segments[tail] = createTail(location, old.header.ordinal, nextGeneration, state);
+    const { segment, position, sequence } = createTail(
+      location,
+      old.header.ordinal,
+      nextGeneration,
+      state,
+    );
+    segments[tail] = segment;
     files.close(old.file);
     if (restart !== null) replay.restart(restart);
     return {
@@ -193,8 +198,8 @@ export function recoverLog(
       configEntries: replay.configEntries,
       commit: replay.commit,
       segments,
-      position: end + BATCH_ALIGNMENT,
-      sequence: replay.sequence + 1,
+      position,
+      sequence,
       nextGeneration: nextGeneration + 1,
       cutBytes: replay.cutBytes,
     };
@@ -218,7 +223,8 @@ function findBatch(reader: SegmentReader, from: number, mark: number): number {
   const last = reader.segment.header.sizeBytes - BATCH_HEADER_BYTES;
   for (let at = from; at <= last; at += BATCH_ALIGNMENT) {
     const header = reader.header(at);
-    if (header !== null && header.mark >= mark) return at;
+    // A filler can survive a torn write whose batch is lost.
+    if (header !== null && header.mark >= mark && header.sequence === header.mark + 1) return at;
   }
   return -1;
 }
@@ -395,23 +401,24 @@ function createTail(
   ordinal: number,
   generation: number,
   content: TailContent,
-): Segment {
+): Pick<RecoveredSegments, 'position' | 'sequence'> & { readonly segment: Segment } {
   const { files, directory, segmentBytes, keys } = location;
   const { index, commit, sequence, end } = content;
   const tailSpace = Math.min(segmentBytes, TAIL_SPACE_BYTES);
   // Cap the size, so that a tail that is reopened repeatedly on a full disk does not grow by `tailSpace` each time.
-  const minSpace = BATCH_ALIGNMENT + RESTART_RESERVE_BYTES;
+  const minSpace = BATCH_ALIGNMENT + files.sectorBytes;
   const space = Math.max(Math.min(segmentBytes + tailSpace - end, tailSpace), minSpace);
   const sizeBytes = alignUp(end + space, SEGMENT_HEADER_BYTES);
   const cipher = keys.newCipher();
   const header = { ordinal, generation, salt: randomInt(2 ** 32), sizeBytes, cipher };
   const name = segmentPath(directory, ordinal);
   const file = files.create(name + TEMPORARY_SUFFIX);
+  const mark = new BatchEncoder(files, BATCH_ALIGNMENT);
   let made = false;
   try {
     fillSegment(files, file, header);
     content.copy(file, header);
-    const mark = new BatchEncoder(files, BATCH_ALIGNMENT);
+
     mark.start(header);
     if (content.restart !== null) mark.restart(content.restart.index, content.restart.term);
     const { lastIndex, lastTerm } = index;
@@ -425,5 +432,9 @@ function createTail(
   }
   files.rename(name + TEMPORARY_SUFFIX, name);
   files.syncDirectory(directory);
-  return openSegment(location, ordinal);
+  return {
+    segment: openSegment(location, ordinal),
+    position: end + mark.paddedLength,
+    sequence: sequence + 1 + mark.fillerCount,
+  };
 }

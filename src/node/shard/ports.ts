@@ -21,6 +21,8 @@ export interface Disk {
   /** Bytes that can still be written, as last measured (at most a second old). */
   readonly freeBytes: number;
   readonly totalBytes: number;
+  /** A write can take this much more space than on a disk with the smallest sectors. */
+  readonly maxFillerBytes: number;
   /** Reserves this many bytes for a snapshot. `freeBytes` excludes them. */
   holdFree(bytes: number): void;
   /**
@@ -167,7 +169,7 @@ export const PEER_FRAME_MESSAGE = 6;
 export const PEER_FRAME_MIGRATION = 7;
 /** To a member of an earlier generation (generations.ts), without payload. */
 export const PEER_FRAME_OUTDATED = 8;
-/** From a replica to its primary, without payload: asks for a checkpoint (convergence.ts). Older versions ignore it. */
+/** From a follower to its primary, without payload: asks for a checkpoint. Older versions ignore it. */
 export const PEER_FRAME_COMPARE = 9;
 /**
  * A call between members for a search command (`#engine/search/distributed/transport.ts`). Older versions ignore it.

@@ -58,6 +58,7 @@ export class SimDisk implements Disk {
   /** Only the pace of backups depends on these. */
   readonly syncCount = 0;
   readonly totalSyncMs = 0;
+  maxFillerBytes = 0;
   /** A member never reads retained entries, so this disk keeps none. */
   readonly retainedBytes = 0;
   retain(): void {}

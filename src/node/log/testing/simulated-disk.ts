@@ -32,6 +32,8 @@ interface Pending {
 export class SimulatedDisk implements Files {
   /** Total size; writes that make files longer than this in sum fail with ENOSPC. */
   capacityBytes = 1 << 30;
+  /** A power cut can destroy a whole sector of this size if an append has changed a part of it. */
+  sectorBytes = SECTOR_BYTES;
   /**
    * Called before each asynchronous operation, which fails if an error is returned. A failed sync marks pages clean.
    */
@@ -101,6 +103,10 @@ export class SimulatedDisk implements Files {
       bytes.set(inode.durable.subarray(0, bytes.length));
       for (const sector of inode.dirty) {
         if (random.chance(0.5)) copySector(bytes, inode.cached, sector);
+      }
+      if (inode === this.#writing?.inode && random.chance(0.3)) {
+        const start = this.#writing.position - (this.#writing.position % this.sectorBytes);
+        bytes.fill(0xff, start, start + this.sectorBytes);
       }
       return { cached: bytes, durable: bytes.slice(), dirty: new Set() };
     });
@@ -316,6 +322,7 @@ export class SimulatedDisk implements Files {
   #successor(copy: (inode: Inode) => Inode): SimulatedDisk {
     const next = new SimulatedDisk();
     next.capacityBytes = this.capacityBytes;
+    next.sectorBytes = this.sectorBytes;
     const copies = new Map<Inode, Inode>();
     const copyOf = (inode: Inode): Inode => {
       const known = copies.get(inode) ?? copy(inode);

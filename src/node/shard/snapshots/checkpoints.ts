@@ -29,6 +29,7 @@ import type { Ownership } from '#node/shard/slots/ownership.ts';
 import type { VectorStore } from '#engine/vectors/store.ts';
 import { newestSnapshot, Restore } from './restore.ts';
 import { Snapshots, type SnapshotsEvents } from './snapshots.ts';
+import { PEER_FRAME_COMPARE } from '#node/shard/ports.ts';
 
 const NO_PAYLOAD = new Uint8Array(0);
 /**
@@ -43,6 +44,10 @@ const MAX_HEADROOM_FRACTION = 1 / 8;
  */
 const RESTED_LOGS = 8;
 const RESTED_FREE_FRACTION = 1 / 8;
+
+/** Fillers take disk space but need no replay, so they count less than entries toward the next checkpoint. */
+const FILLER_WEIGHT = 1 / 4;
+const ASK_EVERY_MS = 1000;
 
 /** The part of the member that checkpoints use. */
 export interface CheckpointOwner {
@@ -96,6 +101,7 @@ export class Checkpoints {
   #digestTerm = 0;
   /** The tier's replay cost at the last checkpoint. */
   #loadBytesAtCheckpoint = 0;
+  #askAtMs = 0;
 
   constructor(owner: CheckpointOwner, parts: CheckpointParts) {
     this.#owner = owner;
@@ -137,7 +143,10 @@ export class Checkpoints {
     this.#parts.ports.disk.holdFree(this.#heldBytes);
     this.#retainLog();
     this.snapshots.tick(nowMs);
-    if (!this.#owner.serves) return;
+    if (!this.#owner.serves) {
+      this.#askIfFilled(nowMs);
+      return;
+    }
     this.#proposeDigest(nowMs);
     // A backfill writes no log, so nothing else would cause the snapshot that saves its graph.
     if (!this.snapshots.making && this.#owner.vectors.takeSnapshotRequest())
@@ -296,8 +305,35 @@ export class Checkpoints {
     const isRequested = this.#requestedIndex > this.snapshots.confirmedIndex;
     if (isRequested || this.#missedLast) return true;
     const { bytesSinceCheckpoint } = this.#parts.applier;
-    if (bytesSinceCheckpoint + this.#loadBytes >= this.#dueBytes && !this.#rests) return true;
-    return bytesSinceCheckpoint >= this.#parts.limits.snapshotLogBytes && this.#isShort;
+    const costBytes = Math.max(
+      bytesSinceCheckpoint + this.#loadBytes,
+      FILLER_WEIGHT * this.#fillerBytes,
+    );
+    if (costBytes >= this.#dueBytes && !this.#rests) return true;
+    return (
+      bytesSinceCheckpoint + this.#fillerBytes >= this.#parts.limits.snapshotLogBytes &&
+      this.#isShort
+    );
+  }
+
+  /** An estimate of the disk space that small writes have left unused since the last checkpoint. */
+  get #fillerBytes(): number {
+    const { applier, ports } = this.#parts;
+    const fromIndex = Math.max(this.#checkpointIndex, this.snapshots.newest?.index ?? 0);
+    return Math.max(0, applier.appliedIndex - fromIndex) * ports.disk.maxFillerBytes;
+  }
+
+  /** A primary with smaller sectors, or of version 0.2.0, does not know how long this member's log is. */
+  #askIfFilled(nowMs: number): void {
+    const { raft, ports, limits } = this.#parts;
+    if (nowMs < this.#askAtMs || raft.role !== 'follower' || raft.leaderId === '') return;
+    this.#askAtMs = nowMs + ASK_EVERY_MS;
+    if (
+      this.#owner.caughtUpOnce &&
+      this.#logIsShort &&
+      this.#fillerBytes >= limits.snapshotLogBytes
+    )
+      ports.peers.send(raft.leaderId, PEER_FRAME_COMPARE, NO_PAYLOAD);
   }
 
   /**

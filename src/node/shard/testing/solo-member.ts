@@ -64,6 +64,7 @@ class SoloDisk extends SimulatedDisk implements Disk {
   readonly totalBytes = 2 ** 40;
   readonly syncCount = 0;
   readonly totalSyncMs = 0;
+  readonly maxFillerBytes = 0;
   readonly retainedBytes = 0;
   readonly holdFree = ignore;
   readonly dropBefore = ignore;
