@@ -37,6 +37,7 @@ const SIGN = 1 << 31;
 const MARK = 1 << 31;
 /** `memoryBytes` samples this many entries and extrapolates. */
 const SAMPLED_ENTRIES = 512;
+const PREFETCHED_SLOTS = 64;
 
 /** Sorts the first `count` numbers. */
 function sortStart(numbers: Float64Array, count: number): void {
@@ -325,6 +326,8 @@ export class Table {
       const words = this.#words[segment >>> CHUNK_SHIFT];
       const at = ((segment & UNIT_MASK) << WORD_SHIFT) + 1;
       for (let slot = this.#iteratorSlot - 1; slot > 0; slot--) {
+        if ((slot & (PREFETCHED_SLOTS - 1)) === PREFETCHED_SLOTS - 1)
+          this.#prefetchDown(words, at, slot);
         const entry = words[at + (slot << 1)];
         if (entry === 0) continue;
         this.#iteratorSlot = slot;
@@ -338,6 +341,18 @@ export class Table {
       this.#iteratorSegment = this.#segments.at(this.#iteratorRoot, this.#iteratorPosition);
       this.#iteratorSlot = this.#segments.slots(this.#iteratorSegment);
     }
+  }
+
+  /** Prefetches the entries that an iteration reaches next, so that their cache misses overlap. */
+  #prefetchDown(words: Int32Array, at: number, from: number): void {
+    const found = this.#found;
+    let count = 0;
+    for (let slot = from; slot > Math.max(0, from - PREFETCHED_SLOTS); slot--) {
+      const entry = words[at + (slot << 1)];
+      found[count] = entry;
+      count += (entry | -entry) >>> 31;
+    }
+    found[0] = this.#arena.touch(found, count);
   }
 
   /** Returns a random entry, or 0 if the table is empty. The choice is uniform if the hashes are. */

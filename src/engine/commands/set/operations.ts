@@ -20,6 +20,10 @@ const STORED = {
 } as const;
 
 const KEPT_SOURCES = 256;
+/** All sets iterate in the same hash order, so a few lookups in other sets miss the CPU cache less than a new table. */
+const MAX_LOOKED_UP_SOURCES = 2;
+/** A lookup in a smaller set may be a linear search. */
+const MIN_LOOKED_UP_MEMBERS = 1024;
 
 const members = new MemberBuffer();
 /** For each source: the record of its key (0 if it does not exist) and its size. */
@@ -132,14 +136,16 @@ function gatherIntersection(context: CommandContext): void {
   }
 }
 
-function gatherUnion({ keyspace }: CommandContext): void {
-  const { sets } = keyspace;
+function gatherUnion(context: CommandContext): void {
+  const { sets } = context.keyspace;
   const { member } = sets;
+  const looksUp = sourceCount <= MAX_LOOKED_UP_SOURCES && sizes[0] >= MIN_LOOKED_UP_MEMBERS;
   for (let i = 0; i < sourceCount && !members.overflowed; i++) {
     if (records[i] === 0) continue;
     sets.open(records[i]);
     for (let more = sets.first(); more; more = sets.next()) {
-      members.add(member.bytes, member.start, member.end);
+      if (!looksUp) members.add(member.bytes, member.start, member.end);
+      else if (!inAny(context, 0, i)) members.append(member.bytes, member.start, member.end);
     }
   }
 }
@@ -165,7 +171,8 @@ function gatherDifference(context: CommandContext): void {
   sets.open(records[0]);
   for (let more = sets.first(); more; more = sets.next()) {
     if (subtracts) members.add(member.bytes, member.start, member.end);
-    else if (!inAnyOther(context)) members.append(member.bytes, member.start, member.end);
+    else if (!inAny(context, 1, sourceCount))
+      members.append(member.bytes, member.start, member.end);
   }
   if (!subtracts) return;
   for (let i = 1; i < sourceCount && members.count > 0; i++) {
@@ -200,11 +207,11 @@ function inAllOthers({ keyspace }: CommandContext): boolean {
   return true;
 }
 
-/** Returns true if the current member of the first set is in any other set. */
-function inAnyOther({ keyspace }: CommandContext): boolean {
+/** Returns true if the current member is in any of the sources `from` to `to` (exclusive). */
+function inAny({ keyspace }: CommandContext, from: number, to: number): boolean {
   const { sets } = keyspace;
   const { member } = sets;
-  for (let i = 1; i < sourceCount; i++) {
+  for (let i = from; i < to; i++) {
     if (records[i] === 0) continue;
     if (sets.contains(records[i], member.bytes, member.start, member.end)) return true;
   }

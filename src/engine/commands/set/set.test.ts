@@ -13,13 +13,16 @@ function isIn(sets: readonly ReadonlySet<string>[], member: string): boolean {
 }
 
 test('intersection, union and difference match a reference model', () => {
-  for (let seed = 1; seed <= 60; seed++) {
+  for (let seed = 1; seed <= 65; seed++) {
     const engine = new Engine();
     const random = new Prng(seed);
+    // Two large sets exercise the second union algorithm.
+    const scale = seed > 60 ? 20 : 1;
+    const length = seed > 60 ? 2 : 1 + random.below(seed % 5 === 0 ? 40 : 5);
     // A large first set with many small others exercises the second difference algorithm.
-    const sets = Array.from({ length: 1 + random.below(seed % 5 === 0 ? 40 : 5) }, (_, at) => {
+    const sets = Array.from({ length }, (_, at) => {
       const size = at === 0 ? random.below(300) : random.below(seed % 2 === 0 ? 20 : 300);
-      return new Set(Array.from({ length: size }, () => `m${random.below(400)}`));
+      return new Set(Array.from({ length: size * scale }, () => `m${random.below(400 * scale)}`));
     });
     const keys = sets.map((_, at) => `{s}${at}`);
     for (const [at, set] of sets.entries()) {
