@@ -97,6 +97,11 @@ export class ScoreTree {
     this.#treePath.cut(root);
   }
 
+  /** Removes the entry that `seek` has just selected. */
+  removeSought(root: number): void {
+    this.#treePath.cut(root);
+  }
+
   /** Changes the score of a member's entry. */
   changeScore(
     root: number,

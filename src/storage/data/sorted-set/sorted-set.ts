@@ -32,6 +32,10 @@ const LARGE_ROOT_BYTES = 24;
 const FIRST_RANK_CURSOR = 2 ** 32;
 /** The cost of a tree leaf, in members, for slice budgets. */
 const LEAF_COST = 8;
+/** A removal of ranks prefetches this many members and their table slots at a time. */
+const PREFETCHED = 32;
+const positions = new Int32Array(PREFETCHED);
+const hashes = new Int32Array(PREFETCHED);
 
 export class SortedSet {
   /** The current root of the most recently changed sorted set. */
@@ -286,6 +290,32 @@ export class SortedSet {
     this.#table.remove(root, hash, entry);
     this.#arena.free(entry);
     return true;
+  }
+
+  /**
+   * Removes `count` ranks from `first` of the open sorted set, which must not be packed. It calls `visit` at each
+   * member before its removal. The highest rank goes first, which shifts the fewest entries in a leaf.
+   */
+  removeRanks(first: number, count: number, visit: () => void): void {
+    const root = this.#open;
+    const tree = this.#tree;
+    for (let end = first + count; end > first; ) {
+      const step = Math.min(PREFETCHED, end - first);
+      tree.seek(root, end - 1);
+      this.prefetchResult = tree.prefetch(step, true);
+      for (let i = 0; i < step; i++, tree.previous()) hashes[i] = this.#table.entryHash(tree.entry);
+      this.prefetchResult ^= this.#table.prefetch(positions.fill(root), hashes, step);
+      for (let i = 0; i < step; i++) {
+        tree.seek(root, --end);
+        const { entry } = tree;
+        this.#selectEntry(entry);
+        visit();
+        tree.removeSought(root);
+        this.#table.remove(root, hashes[i], entry);
+        this.#arena.free(entry);
+      }
+    }
+    this.open(root);
   }
 
   /** Returns the root of a deep copy. */

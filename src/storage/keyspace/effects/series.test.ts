@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
+import { Prng } from '#base/prng.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { COMPACT_LEVEL, EFFECT, MAX_SERIES_COUNT } from './effects.ts';
 import { EffectReader } from './reader.ts';
@@ -43,4 +44,26 @@ test.each([
     });
   }, level);
   expect(ops.slice(ops.indexOf(EFFECT.set) + 1)).toEqual(expected);
+});
+
+const SEED = Number(process.env['SEED'] ?? Date.now() % 1e6);
+
+test(`long ranges of a large sorted set are removed exactly, also on a replica (SEED=${SEED})`, () => {
+  const random = new Prng(SEED);
+  const model = Array.from(
+    { length: 8000 },
+    (_, at) => [`m${10_000 + at}`, random.below(500)] as const,
+  );
+  opsOf((primary) => {
+    for (const [member, score] of model) primary.sortedSetAdd('z', score, member);
+    model.sort(([, one], [, other]) => one - other);
+    primary.find('z');
+    while (model.length > 1) {
+      const first = random.chance(0.2) ? 0 : random.below(model.length);
+      const { length } = model.splice(first, 1 + random.below(model.length >> 1));
+      primary.keyspace.sortedSets.removeRanks(fromLatin1('z'), 0, 1, first, length);
+      const value = primary.find('z')?.value;
+      expect(value?.type === 'zset' && [...value.scores].join()).toBe(model.join());
+    }
+  });
 });

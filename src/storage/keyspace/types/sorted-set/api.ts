@@ -21,7 +21,9 @@ export class SortedSets {
   readonly member: ByteRange;
   readonly #store: TypeStore;
   readonly #set: SortedSet;
-  /** A copy of the member that is being removed, because the removal may move the original. */
+  /**
+   * A copy of the member that is being removed, because the removal may move the original, or of the key of a range.
+   */
   readonly #removed = new ByteWriter();
 
   constructor(store: TypeStore) {
@@ -200,6 +202,7 @@ export class SortedSets {
       this.#recordBound(first);
       this.#recordBound(first + count - 1);
     }
+    if ((isRange || !recording) && this.#removeAtOnce(key, keyStart, keyEnd, first, count)) return;
     for (let left = count; left > 0; left--) {
       this.seek(first);
       removed.view(member.view, member.start, member.end);
@@ -208,6 +211,35 @@ export class SortedSets {
       removed.clear();
     }
   }
+
+  /** Records no effect. Returns false if each member needs its own removal, as it does during a snapshot. */
+  #removeAtOnce(
+    key: Uint8Array,
+    keyStart: number,
+    keyEnd: number,
+    first: number,
+    count: number,
+  ): boolean {
+    const store = this.#store;
+    if (count < MIN_RANGE_COUNT || count === this.size) return false;
+    const root = store.openForChange(key, keyStart, keyEnd, TYPE_SORTED_SET);
+    this.#set.open(root);
+    if (store.large.any || this.#set.isPacked(root)) return false;
+    this.#removed.raw(key, keyStart, keyEnd);
+    this.#set.removeRanks(first, count, this.#keepCurrent);
+    this.#removed.clear();
+    store.changed(root);
+    return true;
+  }
+
+  readonly #keepCurrent = (): void => {
+    const { keeping, undo } = this.#store;
+    if (!keeping || !undo.possible) return;
+    undo.begin(EFFECT.sortedSetAdd, this.#removed.bytes, 0, this.#removed.length);
+    undo.float64(this.#set.score);
+    undo.range(this.member);
+    undo.end();
+  };
 
   #recordBound(rank: number): void {
     const { recorder } = this.#store;
