@@ -336,3 +336,20 @@ test('options that follow a large value do not double its buffer', () => {
   expect(decoder.args.latin1(3)).toBe('NX');
   expect(decoder.memoryBytes).toBeLessThan(1.1 * valueBytes);
 });
+
+test('the buffer of a waiting pipeline grows geometrically, wherever parsing has stopped', () => {
+  const command = Buffer.from('*2\r\n$3\r\nGET\r\n$3\r\nkey\r\n');
+  for (let parsed = 1; parsed <= command.length; parsed++) {
+    const decoder = new RequestDecoder();
+    decoder.requestBytes = 1000;
+    decoder.feed(command, 0, parsed);
+    decoder.next();
+    decoder.feed(command, parsed, command.length);
+    const sizes = new Set<number>();
+    for (let count = 0; count < 2000; count++) {
+      decoder.feed(command, 0, command.length);
+      sizes.add(decoder.memoryBytes);
+    }
+    expect(sizes.size, `after ${parsed} bytes`).toBeLessThan(25);
+  }
+});

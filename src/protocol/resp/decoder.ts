@@ -541,9 +541,9 @@ export class RequestDecoder {
       const trailing = this.#bulkLength > QUICK_BULK_BYTES ? TRAILING_BYTES : 0;
       const wanted = this.#at - start + Math.max(this.#bulkLength, 0) + 2 + trailing;
       const { requestBytes } = this;
-      // Only a pipeline that waits between two commands can exceed the limit of one request.
-      const maxBytes =
-        this.#missing === 0 && need > requestBytes ? Math.ceil(need * 1.5) : requestBytes;
+      // Only a waiting pipeline can exceed the limit of one request. Unread pushes can stop it within a command.
+      const isWaiting = (this.#missing === 0 ? need : kept) > requestBytes;
+      const maxBytes = isWaiting ? Math.ceil(need * 1.5) : requestBytes;
       let capacity = Math.max(need, Math.min(this.#own.length * 2, maxBytes));
       if (need <= wanted && this.#missing <= TRAILING_ARGUMENTS)
         capacity = Math.min(capacity, wanted);
