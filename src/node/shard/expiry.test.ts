@@ -3,8 +3,6 @@ import { utf8 } from '#base/bytes.ts';
 import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { Expiry } from './expiry.ts';
 
-const STOPPED_CLOCK = { monotonicMs: () => 0, wallMs: () => 0 };
-
 function fill(keyspace: Keyspace, count: number, turn = 0): void {
   for (let i = 0; i < count; i++) {
     const key = utf8(`key:${turn}:${i}`);
@@ -12,45 +10,62 @@ function fill(keyspace: Keyspace, count: number, turn = 0): void {
   }
 }
 
-test('each tick deletes more while expired keys remain, then returns to the configured effort', () => {
+/** Deleting a key takes a microsecond. */
+function start() {
   const keyspace = new Keyspace({ hashSeed: [1, 2] });
-  const expiry = new Expiry(keyspace, STOPPED_CLOCK);
-  const deletedIn = (ticks: number, effort = 1): number[] =>
-    Array.from({ length: ticks }, () => {
-      const before = keyspace.size;
-      expiry.tick(effort);
-      return before - keyspace.size;
-    });
-  fill(keyspace, 20_000);
+  const time = { nowMs: 0 };
+  const expireSlice = keyspace.expireSlice.bind(keyspace);
+  keyspace.expireSlice = (maxKeys) => {
+    const count = expireSlice(maxKeys);
+    time.nowMs += count / 1000;
+    return count;
+  };
   keyspace.nowMs = 2;
-  expect(deletedIn(6)).toEqual([2, 3, 4, 5, 6, 0].map((ms) => ms * 1000));
-  fill(keyspace, 3000);
-  expect(deletedIn(2)).toEqual([2000, 1000]);
-  fill(keyspace, 7000);
-  expect(deletedIn(2, 10)).toEqual([6000, 1000]);
+  const expiry = new Expiry(keyspace, { monotonicMs: () => time.nowMs, wallMs: () => 0 });
+  /** Returns the keys that each iteration of one tick deletes. */
+  const tick = (effort = 1): number[] => {
+    const counts: number[] = [];
+    const endMs = time.nowMs + 10;
+    expiry.tick(time.nowMs, effort);
+    for (let continues = true; continues; ) {
+      const before = keyspace.size;
+      continues = expiry.turn(true);
+      counts.push(before - keyspace.size);
+    }
+    time.nowMs = endMs;
+    return counts;
+  };
+  return { keyspace, time, expiry, tick };
+}
+
+const thousands = (counts: number[]): number =>
+  Math.round(counts.reduce((sum, count) => sum + count) / 1000);
+
+test('ticks delete more while expired keys remain, then return to the configured effort', () => {
+  const { keyspace, time, expiry, tick } = start();
+  fill(keyspace, 10_000);
+  expect(thousands(tick())).toBe(2);
+  for (; time.nowMs < 4000; time.nowMs += 10) expiry.tick(time.nowMs, 1);
+  expect([tick(), tick(), tick()].map(thousands)).toEqual([6, 2, 0]);
+  fill(keyspace, 10_000);
+  expect([tick(), tick(10)].map(thousands)).toEqual([2, 6]);
 });
 
 test('expiry keeps up with new keys when long iterations delay ticks', () => {
-  const keyspace = new Keyspace({ hashSeed: [1, 2] });
-  let nowMs = 0;
-  const expiry = new Expiry(keyspace, { ...STOPPED_CLOCK, monotonicMs: () => nowMs });
-  keyspace.nowMs = 2;
+  const { keyspace, time, expiry } = start();
   for (let turn = 0; turn < 6; turn++) {
     fill(keyspace, 20_000, turn);
-    nowMs += 50;
-    expiry.tick(1);
+    time.nowMs += 50;
+    expiry.tick(time.nowMs, 1);
+    expiry.turn(true);
     expect(keyspace.size).toBeLessThan(20_000);
   }
 });
 
-test('ticks missed while there was no backlog are not made up for', () => {
-  const keyspace = new Keyspace({ hashSeed: [1, 2] });
-  let nowMs = 0;
-  const expiry = new Expiry(keyspace, { ...STOPPED_CLOCK, monotonicMs: () => nowMs });
-  expiry.tick(1);
+test('an iteration deletes few keys, also after the member was idle', () => {
+  const { keyspace, time, tick } = start();
+  tick();
   fill(keyspace, 5000);
-  keyspace.nowMs = 2;
-  nowMs += 100;
-  expiry.tick(1);
-  expect(keyspace.size).toBe(3000);
+  time.nowMs += 100;
+  expect(Math.max(...tick(), ...tick())).toBeLessThanOrEqual(125);
 });

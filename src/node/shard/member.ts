@@ -210,10 +210,10 @@ export class Member implements MemberState {
     this.raft.tick(now);
     if (!this.#ports.peers.isUp(this.raft.leaderId)) this.raft.leaderIsDisconnected();
     this.role.switchOverIfUnfit(now, stalled);
-    if (this.gate.allows('deletion', now) && !this.snapshots.isBacklogged) {
+    if (this.#mayDelete(now)) {
       this.keyspace.nowMs = this.shardTimeMs();
       if (this.activeExpire) {
-        this.#expiry.tick(this.#clients.settings.number('active-expire-effort'));
+        this.#expiry.tick(now, this.#clients.settings.number('active-expire-effort'));
       }
       evictOver(this.keyspace, this.#clients.node.memory.dataLimitBytes, this.#ports.clock);
     }
@@ -290,6 +290,8 @@ export class Member implements MemberState {
    */
   turn(): void {
     if (compactIfUrgent(this.keyspace, this.#ports.clock)) this.#ports.wake();
+    if (this.#expiry.hasWork && this.#expiry.turn(this.#mayDelete(this.#tickedMs)))
+      this.#ports.wake();
     this.#clients.turnStarted();
     this.applier.turnStarted();
     this.raft.endDeferralIfDue(this.#clients.turnMs);
@@ -484,6 +486,10 @@ export class Member implements MemberState {
   /** The bytes that are uncommitted or the bytes that the local disk has not synced, whichever is larger. */
   get inFlightBytes(): number {
     return Math.max(this.batches.inFlightBytes, this.raft.unsyncedBytes);
+  }
+
+  #mayDelete(nowMs: number): boolean {
+    return this.gate.allows('deletion', nowMs) && !this.snapshots.isBacklogged;
   }
 
   /** Client input is throttled because too much data waits for its commit. */
