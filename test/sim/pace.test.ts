@@ -1,6 +1,6 @@
 /** Tests that an idle member ticks less often, but still wakes in time for its timers. */
 import { expect, test } from 'vitest';
-import { TICK_MS } from '#node/shard/missed-ticks.ts';
+import { TICK_MS } from '#node/shard/time-slices.ts';
 import { ask } from './clients/ask.ts';
 import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';

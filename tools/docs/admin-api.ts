@@ -35,7 +35,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'POST /v1/checkpoint':
     'Requests a snapshot and returns a log `index`. A snapshot file that covers this index contains every write acknowledged before the request.',
   'GET /v1/snapshots':
-    'Lists the complete snapshot files of the member, with the index, term and size of each. `running` describes the file that the member is creating. If no file covers the index in the query parameter `awaited`, the member takes the [pace of a backup](snapshots-and-backups.md#pace-of-the-scan) for one second.',
+    'Lists the complete snapshot files of the member, with the index, term and size of each. `running` describes the file that the member is creating. If no file covers the index in the query parameter `awaited`, the member [yields less](snapshots-and-backups.md#pace-of-the-scan) to clients for one second.',
   'GET /v1/snapshots/<index>':
     'Returns a chunk of a snapshot file as binary data. The query parameters are `offset` and `bytes` (at most 4 MiB). For a running snapshot, the request waits up to a second for the bytes, and then fails with 503 `SnapshotPending`. Only a published file returns a short last chunk.',
   'GET /v1/log':

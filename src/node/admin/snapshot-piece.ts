@@ -22,9 +22,17 @@ export async function snapshotPiece(
   offset: number,
   maxBytes: number,
 ): Promise<Answer<Piece>> {
-  const pauseMs = snapshots.downloadPauseMs(maxBytes);
-  if (pauseMs >= 1) await delay(pauseMs);
-  if (!(await files.untilWritten(index, offset + maxBytes, PENDING_MS))) {
+  const untilWritten = (): Promise<boolean> =>
+    files.untilWritten(index, offset + maxBytes, PENDING_MS);
+  let isWritten = await untilWritten();
+  // Only a download that advances takes a permit, because the last piece waits for the primary's scan.
+  const pauseMs = isWritten ? snapshots.downloadPauseMs(maxBytes) : 0;
+  if (pauseMs >= 1) {
+    await delay(pauseMs);
+    // The member may have begun to publish the file.
+    isWritten = await untilWritten();
+  }
+  if (!isWritten) {
     const message = `the snapshot at index ${index} does not have these bytes yet`;
     return { refusal: { status: 503, error: 'SnapshotPending', message } };
   }

@@ -125,9 +125,7 @@ export class Log implements Disk, FeedLog {
   readonly #housekeeping: NodeJS.Timeout;
   #appendedEntries = 0;
   #appendedBytes = 0;
-  /** See {@link Disk}. */
-  syncCount = 0;
-  totalSyncMs = 0;
+  #syncCount = 0;
 
   /** Use `openLog` instead of calling this directly. */
   constructor(
@@ -275,7 +273,7 @@ export class Log implements Disk, FeedLog {
     return {
       appendedEntries: this.#appendedEntries,
       appendedBytes: this.#appendedBytes,
-      syncs: this.syncCount,
+      syncs: this.#syncCount,
       segments: this.#segments.length,
       recycledSegments: this.#supply.recycled,
     };
@@ -588,8 +586,8 @@ export class Log implements Disk, FeedLog {
       this.#busy = true;
       this.#watchForIdle();
       const durationMs = performance.now() - this.#startedMs;
-      this.syncCount++;
-      this.totalSyncMs += durationMs;
+      this.#syncCount++;
+
       this.#appendedBytes += paddedLength - fillerCount * BATCH_ALIGNMENT;
       this.#options.onSync(durationMs, paddedLength);
     }

@@ -218,6 +218,11 @@ export class Raft {
     return this.#core.leadership?.deferral.endMs ?? Infinity;
   }
 
+  /** Starts and extends no deferral during the next commits, because another voter is about to be slow. */
+  suspendDeferral(): void {
+    this.#core.leadership?.deferral.backOff();
+  }
+
   /** Sends deferred entries (R15) if commits have stopped. {@link tick} does this too. */
   endDeferralIfDue(nowMs: number): void {
     this.#advance(nowMs);

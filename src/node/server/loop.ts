@@ -6,7 +6,7 @@
 import type { Clock } from '#base/clock.ts';
 import { afterCallback, afterInput, beginCallback, endCallback } from '#node/io/callback-tasks.ts';
 import type { Member } from '#node/shard/member.ts';
-import { TICK_MS } from '#node/shard/missed-ticks.ts';
+import { TICK_MS } from '#node/shard/time-slices.ts';
 import { TickInterval } from '#node/shard/tick-interval.ts';
 
 export interface LoopOptions {

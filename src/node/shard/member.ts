@@ -40,6 +40,7 @@ import {
   PEER_FRAME_READERS,
   PEER_FRAME_SEARCH,
   PEER_FRAME_SNAPSHOT,
+  PEER_FRAME_PERMIT,
 } from './ports.ts';
 import { BatchCloser } from './replication/batch-closer.ts';
 import { Batches } from './replication/batches.ts';
@@ -244,6 +245,8 @@ export class Member implements MemberState {
   receive(fromMemberId: string, frameType: number, bytes: Uint8Array): void {
     const now = this.#ports.clock.monotonicMs();
     if (frameType === PEER_FRAME_SNAPSHOT) this.snapshots.receive(fromMemberId, bytes, now);
+    if (frameType === PEER_FRAME_PERMIT)
+      this.#checkpoints.permits.receive(fromMemberId, bytes, now);
     if (frameType === PEER_FRAME_COMPARE) this.checkpoint();
     if (frameType === PEER_FRAME_SEARCH) this.#clients.receiveSearch(fromMemberId, bytes);
     if (frameType === PEER_FRAME_LAGGING) this.tiering?.replicaLags(fromMemberId, now);

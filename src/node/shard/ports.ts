@@ -30,9 +30,6 @@ export interface Disk {
    * whenever the disk makes progress, because a large request takes a long time even on a healthy disk.
    */
   oldestUnsyncedMs(nowMs: number): number;
-  /** The number of durable writes so far, and their total time until this thread processed their completion. */
-  readonly syncCount: number;
-  readonly totalSyncMs: number;
   /** Allows entries below `index` to be deleted. The implementation decides what it deletes and when. */
   dropBefore(index: number): void;
   /**
@@ -177,6 +174,8 @@ export const PEER_FRAME_COMPARE = 9;
 export const PEER_FRAME_SEARCH = 10;
 /** From a replica to its primary, without payload: it applies entries too slowly (tiering.ts). */
 export const PEER_FRAME_LAGGING = 11;
+/** A request for a permit for bulk work, or its answer (snapshots/bulk-permits.ts). Older versions ignore it. */
+export const PEER_FRAME_PERMIT = 12;
 
 /** Links to other members; best effort, as Raft assumes: frames may be lost, never changed. */
 export interface Peers {

@@ -9,7 +9,7 @@ import type { Clock } from '#base/clock.ts';
 import { RESTING_TIMEOUTS } from '#node/raft/leader/leader.ts';
 import type { ServingView } from './clients/serving-view.ts';
 import type { MemberState } from './member-state.ts';
-import { TICK_MS } from './missed-ticks.ts';
+import { TICK_MS } from './time-slices.ts';
 
 interface TickingMember
   extends Pick<

@@ -56,8 +56,7 @@ export class SimDisk implements Disk {
   freeBytes = 1 << 30;
   holdFree(): void {}
   /** Only the pace of backups depends on these. */
-  readonly syncCount = 0;
-  readonly totalSyncMs = 0;
+
   maxFillerBytes = 0;
   /** A member never reads retained entries, so this disk keeps none. */
   readonly retainedBytes = 0;

@@ -18,7 +18,7 @@ import { NO_HEARTBEAT_THREAD } from '#node/raft/options.ts';
 import { luaParts } from '#node/session/testing/lua-parts.ts';
 import type { MemberIdentity } from '#node/shard/identity.ts';
 import { Member } from '#node/shard/member.ts';
-import { TICK_MS } from '#node/shard/missed-ticks.ts';
+import { TICK_MS } from '#node/shard/time-slices.ts';
 import { PEER_FRAME_MESSAGE, type Peers } from '#node/shard/ports.ts';
 import type { Settings } from '#storage/feed/payload.ts';
 import { Ownership } from '#node/shard/slots/ownership.ts';

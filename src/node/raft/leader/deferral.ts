@@ -80,10 +80,14 @@ export class Deferral {
     this.#end();
   }
 
+  backOff(): void {
+    this.#backoffCommits = BACKOFF_COMMITS;
+  }
+
   #backOffIfNeeded(commitIndex: number): void {
     this.#isOverdue = false;
     const wasNeeded = this.#voters.some(({ match }) => match >= commitIndex);
-    if (wasNeeded) this.#backoffCommits = BACKOFF_COMMITS;
+    if (wasNeeded) this.backOff();
   }
 
   #start(followers: readonly Progress[], log: LogPosition, nowMs: number): void {

@@ -30,6 +30,7 @@ import type { VectorStore } from '#engine/vectors/store.ts';
 import { newestSnapshot, Restore } from './restore.ts';
 import { Snapshots, type SnapshotsEvents } from './snapshots.ts';
 import { PEER_FRAME_COMPARE } from '#node/shard/ports.ts';
+import { BulkPermits } from './bulk-permits.ts';
 
 const NO_PAYLOAD = new Uint8Array(0);
 /**
@@ -89,6 +90,7 @@ export interface CheckpointParts {
 
 export class Checkpoints {
   readonly snapshots: Snapshots;
+  readonly permits: BulkPermits;
   readonly #owner: CheckpointOwner;
   readonly #parts: CheckpointParts;
   /** A snapshot that covers this log index has been requested. */
@@ -119,9 +121,11 @@ export class Checkpoints {
       logBytes: () => parts.applier.bytesSinceCheckpoint,
       commandCount: () => owner.host.statistics.processed,
       lacksMemory: () => owner.host.clientMemory.isExhausted(),
-      disk: ports.disk,
+      isLeader: () => raft.role === 'leader',
+      requestPermit: (nowMs: number) => this.permits.request(nowMs),
       freeBytes: () => Math.min(ports.disk.freeBytes, raft.minFreeBytes()),
     };
+    this.permits = new BulkPermits(raft, peers);
     this.snapshots = new Snapshots(
       {
         clusterId,

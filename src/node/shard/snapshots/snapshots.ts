@@ -20,7 +20,7 @@
 import type { Clock } from '#base/clock.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { SnapshotMeta } from '#node/raft/snapshot.ts';
-import { MissedTicks } from '#node/shard/missed-ticks.ts';
+import { TimeSlices } from '#node/shard/time-slices.ts';
 import type { Peers, SnapshotFile, SnapshotFiles, SnapshotSink } from '#node/shard/ports.ts';
 import type { FormatNegotiation } from '#node/shard/replication/format-negotiation.ts';
 import type { CheckpointDigest } from '#storage/feed/payload.ts';
@@ -32,9 +32,8 @@ import { decodeSnapshotFrame } from './frames.ts';
 import { type Load, SnapshotPace } from './pace.ts';
 import { SnapshotServer } from './serve.ts';
 
-/** The records between two checks of the time, and the most in one slice. */
+/** The records between two checks of the time. */
 const SCAN_RECORDS = 128;
-const SCAN_RECORDS_IN_TICK = 20_000;
 /** A scan does not yield while more deleted data than this waits to be freed. */
 const MAX_DEAD_BYTES = 1 << 20;
 /** The scan pauses while more than this is encoded but not written. */
@@ -118,11 +117,8 @@ interface Making {
 
 export class Snapshots {
   readonly #options: SnapshotsOptions;
-  readonly #missed = new MissedTicks();
+  readonly #slices: TimeSlices;
   readonly #pace: SnapshotPace;
-  /** The slices of the scan that remain until the next tick, and their length. */
-  #extraSlices = 0;
-  #sliceMs = 0;
   readonly #events: SnapshotsEvents;
   readonly #server: SnapshotServer;
   #making: Making | null = null;
@@ -147,6 +143,7 @@ export class Snapshots {
     this.#options = options;
     this.#events = events;
     this.#pace = new SnapshotPace(options);
+    this.#slices = new TimeSlices(options.clock, () => this.#scanStep());
     this.#server = new SnapshotServer(options, {
       released: () => this.#retain(),
       unreadable: (index, reason) => this.lose(index, reason),
@@ -251,6 +248,7 @@ export class Snapshots {
       hasOverflowed: false,
     };
     this.#making = making;
+    this.#slices.allow(0);
     writer.begin(keyspace, this.#options.vectors.save());
     this.#events.started(head.index);
   }
@@ -294,7 +292,7 @@ export class Snapshots {
 
   /**
    * Records that a backup job waits for a file that covers `index`, unless one exists. The job repeats this while it
-   * waits and downloads. The scan then takes the pace of a backup, and a log member postpones its fetch.
+   * waits and downloads. The scan then yields less, and a log member postpones its fetch.
    */
   expedite(index: number): void {
     if (index > (this.newest?.index ?? 0)) this.#pace.awaited(this.#options.clock.monotonicMs());
@@ -307,15 +305,8 @@ export class Snapshots {
 
   /** Continues the work between ticks. Returns true if it needs another event-loop iteration. */
   turn(): boolean {
-    const making = this.#making;
     if (this.#server.hasWaiting) this.#server.answerLoaded(this.#options.clock.monotonicMs());
-    if (this.#extraSlices === 0 || making?.state !== 'scanning') return false;
-    if (making.sink.pendingBytes > MAX_PENDING_BYTES) return false;
-    this.#scanSlice(making, this.#sliceMs, SCAN_RECORDS_IN_TICK);
-    // The tier wakes the member when it has read more.
-    if (making.writer.isWaiting) return false;
-    this.#extraSlices--;
-    return this.#extraSlices > 0;
+    return this.scanning && this.#slices.run();
   }
 
   tick(nowMs: number): void {
@@ -324,7 +315,7 @@ export class Snapshots {
       this.#events.overflowed(this.#making.head.index);
       this.#abandonMaking('too little memory for the values that one command changed');
     }
-    if (this.#making?.state === 'scanning') this.#scan(this.#making, nowMs);
+    if (this.#making?.state === 'scanning') this.#setPace(this.#making, nowMs);
     if (this.#options.settledIndex() >= this.#digest.index) this.#useDigest(nowMs);
     this.#fetch?.tick(nowMs);
     this.#server.tick(nowMs);
@@ -350,18 +341,13 @@ export class Snapshots {
     this.#making.sink.abandon();
   }
 
-  #scan(making: Making, nowMs: number): void {
-    const { clock } = this.#options;
+  #setPace(making: Making, nowMs: number): void {
     if (making.writer.abandoned) {
       this.#abandonMaking('changes in the scanned keys were undone');
       return;
     }
-    const ticks = this.#missed.take(clock.monotonicMs());
-    const { sliceMs, slices } = this.#pace.of(nowMs, making.sizeBytes(), this.#needsSpace);
-    this.#extraSlices = ticks * (slices - 1);
-    this.#sliceMs = sliceMs;
-    this.#scanSlice(making, ticks * sliceMs, ticks * SCAN_RECORDS_IN_TICK);
-    if (making.state === 'scanning') this.#missed.leftOver(clock.monotonicMs());
+    const dataBytes = this.#options.keyspace?.memoryBytes ?? 0;
+    this.#slices.allow(this.#pace.of(nowMs, making.sizeBytes(), dataBytes, this.#needsSpace));
   }
 
   /** A slower scan could fill a disk with log, or would keep deleted data in memory. */
@@ -372,18 +358,13 @@ export class Snapshots {
     return freeBytes() < memoryBytes || heldBytes - hotBytes > MAX_DEAD_BYTES;
   }
 
-  #scanSlice(making: Making, sliceMs: number, maxRecords: number): void {
-    const { clock } = this.#options;
-    const endMs = clock.monotonicMs() + sliceMs;
-    let records = maxRecords;
-    while (records > 0 && making.sink.pendingBytes <= MAX_PENDING_BYTES) {
-      if (making.writer.step(SCAN_RECORDS, false) && !making.hasOverflowed) {
-        making.state = 'scanned';
-        return;
-      }
-      records -= SCAN_RECORDS;
-      if (making.writer.isWaiting || clock.monotonicMs() >= endMs) break;
-    }
+  /** Returns false if the scan has ended, or waits for the disk or the tier, both of which wake the member. */
+  #scanStep(): boolean {
+    const making = this.#making;
+    if (making === null || making.writer.abandoned || making.hasOverflowed) return false;
+    if (making.sink.pendingBytes > MAX_PENDING_BYTES) return false;
+    if (making.writer.step(SCAN_RECORDS, false)) making.state = 'scanned';
+    return making.state === 'scanning' && !making.writer.isWaiting;
   }
 
   /** A confirmed snapshot exists that is newer than this member's newest. */

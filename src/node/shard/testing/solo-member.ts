@@ -62,8 +62,7 @@ class SoloDisk extends SimulatedDisk implements Disk {
   freeBytes = 2 ** 40;
   unsyncedCount = 0;
   readonly totalBytes = 2 ** 40;
-  readonly syncCount = 0;
-  readonly totalSyncMs = 0;
+
   readonly maxFillerBytes = 0;
   readonly retainedBytes = 0;
   readonly holdFree = ignore;
