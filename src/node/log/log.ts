@@ -155,6 +155,7 @@ export class Log implements Disk, FeedLog {
         reserveBytes: options.reserveBytes,
         nextGeneration: recovered.nextGeneration,
         onFull: options.onFull,
+        tailFreeBytes: () => this.#tailFreeBytes,
         onFailed: (error) => this.#fail(error),
         onProgress: () => this.#step === 'segment' && this.#progressed(),
       },

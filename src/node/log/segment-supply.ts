@@ -28,6 +28,8 @@ import {
 export const MIN_SPARES = 2;
 const MAX_SPARES = 8;
 const SPARE_SHARE = 1 / 16;
+/** A new segment is filled at least this many times as fast as the log uses the current one. */
+const FILL_LEAD = 2;
 
 export interface SupplyOptions extends SegmentLocation {
   /** Bytes that must stay free on the disk. */
@@ -39,6 +41,8 @@ export interface SupplyOptions extends SegmentLocation {
   readonly onFailed: (error: Error) => void;
   /** Called each time part of a new segment has been synced. */
   readonly onProgress: () => unknown;
+  /** The space that the log has before it needs the next segment. */
+  readonly tailFreeBytes: () => number;
 }
 
 /** A segment that the log has dropped but that is still on disk under its segment name. */
@@ -211,7 +215,9 @@ export class SegmentSupply {
       );
       this.coming = [...others, header];
       if (spare === undefined) {
-        this.#next = await createSegment(this.#options, header, onProgress);
+        this.#next = await createSegment(this.#options, header, onProgress, (bytes) =>
+          this.#isAhead(bytes),
+        );
         // An estimate until the next measurement.
         this.space = { ...this.space, freeBytes: this.space.freeBytes - segmentBytes };
       } else {
@@ -230,6 +236,11 @@ export class SegmentSupply {
     }
     // A spare may have become available during the space check.
     if (this.full && this.#spares.length > 0) this.prepare();
+  }
+
+  #isAhead(filledBytes: number): boolean {
+    const { segmentBytes, tailFreeBytes } = this.#options;
+    return !this.#closed && filledBytes > FILL_LEAD * (segmentBytes - tailFreeBytes());
   }
 
   async #hasSpaceForSegment(): Promise<boolean> {

@@ -3,6 +3,7 @@
  * final name, so an append never allocates disk blocks. Reads go through a sliding window buffer.
  */
 import path from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { invariant } from '#base/invariant.ts';
 import type { KeyRing } from './cipher.ts';
 import { LogCorruptionError } from './errors.ts';
@@ -26,6 +27,9 @@ const SEGMENT_NAME = /^segment-([0-9]{12})$/;
 const SPARE_NAME = /^spare-[0-9]{12}$/;
 export const TEMPORARY_SUFFIX = '.tmp';
 const FILL_BYTES = 1 << 20;
+/** All members create a segment at the same time. At full speed, that would delay every commit. */
+const SLOW_FILL_BYTES = 128 << 10;
+const FILL_PAUSE_MS = 5;
 /** The file is synced after this many bytes, so that the disk never has to flush an entire segment at once. */
 const FILL_SYNC_BYTES = 8 << 20;
 
@@ -113,11 +117,13 @@ export function writeHeader(files: Files, file: number, header: SegmentHeader): 
 /**
  * Durably creates an empty segment under its final name, without blocking. A failure leaves at most a temporary file,
  * which is removed when the log is next opened.
+ * @param mayWait returns true while the segment is not needed soon.
  */
 export async function createSegment(
   { files, directory }: SegmentLocation,
   header: SegmentHeader,
   onProgress: () => unknown,
+  mayWait: (filledBytes: number) => boolean,
 ): Promise<Segment> {
   const name = segmentPath(directory, header.ordinal);
   const temporary = name + TEMPORARY_SUFFIX;
@@ -125,8 +131,10 @@ export async function createSegment(
   try {
     const zeros = files.allocate(Math.min(FILL_BYTES, header.sizeBytes));
     let unsynced = 0;
-    for (let at = 0; at < header.sizeBytes; at += zeros.length) {
-      const count = Math.min(zeros.length, header.sizeBytes - at);
+    for (let at = 0, count = 0; at < header.sizeBytes; at += count) {
+      const isSlow = at > 0 && mayWait(at);
+      if (isSlow) await delay(FILL_PAUSE_MS);
+      count = Math.min(isSlow ? SLOW_FILL_BYTES : zeros.length, header.sizeBytes - at);
       await files.writeAsync(file, zeros, count, at);
       unsynced += count;
       if (unsynced < FILL_SYNC_BYTES) continue;
