@@ -15,7 +15,8 @@ export interface LogReader {
   read(from: number, toExclusive: number, maxBytes: number): Entry[];
   /**
    * Like {@link read}, but returns no entries if that would wait for the disk. The host then loads them, and calls
-   * `Raft.entriesLoaded` afterwards. If it is absent, `read` never waits.
+   * `Raft.entriesLoaded` afterwards. The `maxBytes` of the call that started the load applies. If it is absent, `read`
+   * never waits.
    */
   readIfLoaded?(from: number, toExclusive: number, maxBytes: number): Entry[];
 }

@@ -24,6 +24,7 @@ import type { Ready } from './ready.ts';
 import { reconfigure } from './reconfigure.ts';
 import { restEndMs } from './rest.ts';
 import type { SnapshotMeta } from './snapshot.ts';
+import { allowCatchUp } from './leader/catch-up.ts';
 
 export type { Role } from './core.ts';
 export type { LogReader, RaftOptions, Recovered } from './options.ts';
@@ -279,6 +280,17 @@ export class Raft {
     }
     if (core.leadership !== null) leader.commitByCounting(core, core.leadership);
     core.trimLog();
+  }
+
+  /** Call it in each event-loop iteration, to bound the work for lagging followers (`leader/catch-up.ts`). */
+  allowCatchUp(): void {
+    const { leadership } = this.#core;
+    if (leadership !== null) allowCatchUp(this.#core, leadership);
+  }
+
+  /** A follower waits for the next {@link allowCatchUp}. */
+  get holdsCatchUp(): boolean {
+    return this.#core.leadership?.holdsCatchUp === true;
   }
 
   /** Reports that the reader has loaded entries that it did not have at first. */

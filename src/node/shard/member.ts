@@ -297,6 +297,7 @@ export class Member implements MemberState {
       this.#ports.wake();
     this.#clients.turnStarted();
     this.applier.turnStarted();
+    this.raft.allowCatchUp();
     this.raft.endDeferralIfDue(this.#clients.turnMs);
     this.#batchCloser.closeIfDue();
     this.#advance();
@@ -533,6 +534,7 @@ export class Member implements MemberState {
       }
       if (ready.persist !== null) this.#ports.disk.persist(ready.persist);
     }
+    if (this.raft.holdsCatchUp) this.#ports.wake();
     if (this.raft.deferralEndMs < Infinity) this.#ports.wakeAt(this.raft.deferralEndMs);
   }
 

@@ -38,9 +38,7 @@ export class ReadAhead {
   /** Returns no entries, and starts to load them, unless an earlier call has done that. Throws the error of a load. */
   take(from: number, toExclusive: number, maxBytes: number): Entry[] {
     const revision = this.#source.revision();
-    const load = this.#loads.find(
-      (one) => one.from === from && one.maxBytes === maxBytes && one.revision === revision,
-    );
+    const load = this.#loads.find((one) => one.from === from && one.revision === revision);
     if (load === undefined) {
       this.#begin({ from, maxBytes, revision, result: null, isOld: false }, toExclusive);
       return [];

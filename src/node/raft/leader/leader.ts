@@ -11,6 +11,7 @@ import { ENTRY_CONFIG, ENTRY_NOOP, type Entry, entryBytes } from '#protocol/log/
 import type { AppendReply, HeartbeatReply } from '#node/raft/message.ts';
 import { Leadership } from './leadership.ts';
 import type { Progress } from './progress.ts';
+import { remainingAllowance } from './catch-up.ts';
 
 /** The size limit for the entries in a probe. It is small because a probe is likely to be rejected. */
 const PROBE_BYTES = 16 * 1024;
@@ -50,6 +51,7 @@ export function appendOwn(
   const index = core.log.lastIndex + 1;
   core.append({ index, term: core.term, kind, payload });
   leadership.deferral.appended(index, payload.length, core.nowMs);
+  leadership.appendedBytes += payload.length;
   leadership.appendDue = true;
   if (kind === ENTRY_CONFIG) {
     leadership.adopt(core.memberships.current, core.id, index, core.nowMs);
@@ -219,7 +221,7 @@ export function commitByCounting(core: Core, leadership: Leadership): void {
 export function replicate(core: Core, leadership: Leadership): void {
   if (!leadership.appendDue) return;
   leadership.appendDue = false;
-  for (const follower of leadership.followers) replicateTo(core, follower);
+  for (const follower of leadership.followers) replicateTo(core, leadership, follower);
 }
 
 /** Returns the free disk space that a majority of the voters has at least. An unreported value counts as unlimited. */
@@ -240,7 +242,7 @@ export function isCaughtUp(core: Core, follower: Progress): boolean {
   );
 }
 
-function replicateTo(core: Core, follower: Progress): void {
+function replicateTo(core: Core, leadership: Leadership, follower: Progress): void {
   const { log, options } = core;
   if (follower.lostLog || follower.deferred) return;
   if (follower.next < log.firstIndex) {
@@ -259,12 +261,18 @@ function replicateTo(core: Core, follower: Progress): void {
   }
   let sent = false;
   while (follower.next <= log.lastIndex && follower.bytesInFlight < options.maxInFlightBytes) {
-    const entries = log.sliceIfLoaded(follower.next, options.maxAppendBytes);
+    const lags = follower.next <= log.commitIndex;
+    const maxBytes = lags
+      ? Math.min(follower.catchUpBytes, options.maxAppendBytes)
+      : options.maxAppendBytes;
+    leadership.holdsCatchUp ||= maxBytes <= 0;
+    const entries = maxBytes > 0 ? log.sliceIfLoaded(follower.next, maxBytes) : NO_ENTRIES;
     if (entries.length === 0) break;
     sendAppend(core, follower, entries);
     let bytes = 0;
     for (const entry of entries) bytes += entryBytes(entry);
     follower.sent(entries[entries.length - 1].index, bytes);
+    if (lags) follower.catchUpBytes = remainingAllowance(follower.catchUpBytes, bytes);
     sent = true;
   }
   // If no entries are in flight, send the commit index in an empty append.

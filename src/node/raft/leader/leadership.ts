@@ -29,6 +29,9 @@ export class Leadership {
   transfer: LeadershipTransfer | null = null;
   /** True if some follower may need an append. */
   appendDue = true;
+  /** In this iteration of the host: the growth of the log, and whether a follower has used up its allowance. */
+  appendedBytes = 0;
+  holdsCatchUp = false;
 
   constructor(firstIndex: number, leaseMs: number, deferrable: ReadonlySet<string>, nowMs: number) {
     this.firstIndex = firstIndex;

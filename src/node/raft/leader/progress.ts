@@ -45,6 +45,8 @@ export class Progress {
   lostLog = false;
   /** In the replicate state: new entries are collected for a later append (`deferral.ts`). */
   deferred = false;
+  /** The bytes of committed entries that may still be sent in this iteration of the host (`catch-up.ts`). */
+  catchUpBytes = Infinity;
   bytesInFlight = 0;
   /** The time at which `match` last increased. */
   #matchKnownMs = -Infinity;
