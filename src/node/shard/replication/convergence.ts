@@ -41,7 +41,7 @@ export class Convergence {
   readonly #member: ConvergingMember;
   readonly #peers: Peers;
   readonly #events: MemberEvents;
-  /** The entry of the last conflict that no comparison covers yet; 0 for none. */
+  /** The entry of the last conflict or missed checkpoint that no comparison covers yet; 0 for none. */
   #uncheckedIndex = 0;
   /** The checkpoint at which this member's digest differed; 0 if it is not known to differ. */
   #differedIndex = 0;
@@ -70,6 +70,11 @@ export class Convergence {
       key?.subarray(clientNameStart(key, 0, key.length)) ?? null,
       reason,
     );
+  }
+
+  /** This member was down when a new primary, whose data may have differed, logged the checkpoint at `index`. */
+  missedComparison(index: number): void {
+    this.#uncheckedIndex = index;
   }
 
   /** This member's digest at the checkpoint `index` was compared with the committed one. */

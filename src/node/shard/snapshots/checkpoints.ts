@@ -104,6 +104,8 @@ export class Checkpoints {
   /** The tier's replay cost at the last checkpoint. */
   #loadBytesAtCheckpoint = 0;
   #askAtMs = 0;
+  /** 0 on a new member and on a log member, which have no data of an earlier primary. */
+  readonly #termAtStart: number;
 
   constructor(owner: CheckpointOwner, parts: CheckpointParts) {
     this.#owner = owner;
@@ -125,6 +127,7 @@ export class Checkpoints {
       requestPermit: (nowMs: number) => this.permits.request(nowMs),
       freeBytes: () => Math.min(ports.disk.freeBytes, raft.minFreeBytes()),
     };
+    this.#termAtStart = keyspace === null ? 0 : raft.term;
     this.permits = new BulkPermits(raft, peers);
     this.snapshots = new Snapshots(
       {
@@ -172,6 +175,8 @@ export class Checkpoints {
     this.#checkpointIndex = index;
     this.#checkpointTerm = term;
     this.#loadBytesAtCheckpoint = this.#parts.keyspace?.tier?.costs.replayBytes ?? 0;
+    if (!caughtUpOnce && this.#termAtStart > 0 && term > this.#termAtStart)
+      this.#parts.convergence.missedComparison(index);
     // Skip checkpoints that are replayed at startup, and those that the keyspace has already passed because this member
     // executed later commands as primary.
     if (!caughtUpOnce || ahead) return;
