@@ -18,6 +18,8 @@ export interface Load {
   readonly isShared?: boolean;
   /** The most memory that keys take for each unit of the size. */
   readonly stores?: number;
+  /** One large collection cannot spill, so it must fit in memory even on a tiered shard. */
+  readonly maxStoredBytes?: number;
   /** If true, the client's key exists exactly if the load has succeeded. */
   readonly createsKey?: boolean;
   /** Further connections: as many idle ones as the size, or subscribers that never read. */
@@ -167,6 +169,7 @@ export const LOADS: readonly Load[] = [
     ...PIPELINE,
     maxClients: 1,
     rows: ['Undo data'],
+    maxStoredBytes: 160 * MIB,
     limit: 40 * MIB,
     stores: 1.3,
     commands: (size, key) => [

@@ -60,7 +60,9 @@ export async function runRound(shard: Shard, load: Load, plan: Plan): Promise<st
   const freeBytes =
     (await infoOf(observer, 'memory', 'maxmemory')) -
     (await infoOf(observer, 'memory', 'used_memory'));
-  const fits = plan.size * plan.clients * (load.stores ?? 0) + 2 * MIB < freeBytes;
+  const fits =
+    plan.size * plan.clients * (load.stores ?? 0) + 2 * MIB <
+    Math.min(freeBytes, load.maxStoredBytes ?? Infinity);
   const evicted = await infoOf(observer, 'stats', 'evicted_keys');
   const [worker, quitter, ...clients] = await Array.fromAsync({ length: plan.clients + 2 }, open);
   for (const client of clients) await client.call('HELLO', 3);
