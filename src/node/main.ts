@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { type Logger, pino } from 'pino';
 import { printableLines } from '#base/printable.ts';
 import { parseArguments, renderHelp } from '#protocol/config/arguments.ts';
-import { raiseInliningLimits } from './server/compiler-tuning.ts';
+import { lowerCompilerPriority, raiseInliningLimits } from './server/compiler-tuning.ts';
 import { containerBytes } from './server/gc-monitor.ts';
 import { Node } from './server/node.ts';
 import { affordableConnections, openFileLimit } from './server/open-files.ts';
@@ -25,6 +25,7 @@ function readVersion(): string {
 async function start(node: Node): Promise<void> {
   await node.listen();
   raiseInliningLimits();
+  lowerCompilerPriority();
   await node.start();
 }
 

@@ -2,6 +2,8 @@
  * Tunes V8's compilers for a member. V8 rejects cached code that was compiled with other flags, including Node's own
  * modules. The flags are therefore set at run time, after the heartbeat thread has loaded its modules.
  */
+import { readdirSync, readFileSync } from 'node:fs';
+import { getPriority, setPriority } from 'node:os';
 import { setFlagsFromString } from 'node:v8';
 
 /**
@@ -26,6 +28,10 @@ const EAGER_FLAGS: readonly string[] = [
 ];
 const EAGER_AFTER_SYNCS = 1000;
 
+/** Each background thread then gets a tenth of the command thread's time on a contended CPU. */
+const BACKGROUND_NICENESS = 10;
+const MAX_NICENESS = 19;
+
 let syncs = 0;
 
 export function raiseInliningLimits(): void {
@@ -36,4 +42,17 @@ export function raiseInliningLimits(): void {
 export function optimizeEarlyIfBusy(): void {
   if (++syncs !== EAGER_AFTER_SYNCS) return;
   for (const flag of EAGER_FLAGS) setFlagsFromString(flag);
+}
+
+/** Background work and a new role make V8 compile much code, which must not take the CPU from clients. */
+export function lowerCompilerPriority(): void {
+  try {
+    const niceness = Math.min(MAX_NICENESS, getPriority() + BACKGROUND_NICENESS);
+    for (const thread of readdirSync('/proc/self/task')) {
+      const name = readFileSync(`/proc/self/task/${thread}/comm`, 'latin1');
+      if (name.startsWith('V8Worker')) setPriority(Number(thread), niceness);
+    }
+  } catch {
+    // Only Linux has a priority for each thread.
+  }
 }
