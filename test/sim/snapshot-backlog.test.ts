@@ -51,3 +51,21 @@ test('a snapshot is repeated if one command changes more than the free memory ca
   expect(slow.disk.snapshots.files).toHaveLength(1);
   expect(slow.disk.snapshots.files[0].sizeBytes).toBeLessThan(1e6);
 });
+
+test('the scan of one large element completes although memory is short', () => {
+  const shard = new SimShard({ seed: 232, kinds: ['data'], limits: { snapshotLogBytes: 1 << 30 } });
+  const primary = shard.ready();
+  pass(shard, 500);
+  const key = Uint8Array.of(1);
+  const element = new Uint8Array(10 << 20);
+  const resume = primary.disk.snapshots.hang();
+  const index = shard.ask(primary, (member) => {
+    member.keyspace.sets.add(key, 0, 1, element, 0, element.length);
+    member.host.clientMemory.measureFreeBytes = () => 30 << 20;
+    return member.checkpoint();
+  });
+  pass(shard, 1000);
+  resume();
+  pass(shard, 1000);
+  expect(primary.disk.snapshots.files.map((file) => file.index)).toEqual([Number(index) + 1]);
+});

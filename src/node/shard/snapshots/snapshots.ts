@@ -122,6 +122,8 @@ export class Snapshots {
   readonly #events: SnapshotsEvents;
   readonly #server: SnapshotServer;
   #making: Making | null = null;
+  /** The scan itself is encoding, which a repeated snapshot would have to do again. */
+  #isInStep = false;
   /** The newest digest that was committed. */
   #digest: CheckpointDigest = { index: 0, digest: '' };
   #fetch: SnapshotFetch | null = null;
@@ -236,7 +238,7 @@ export class Snapshots {
     const writer = new SnapshotWriter(whole, (bytes) => {
       sink.write(bytes);
       sizeBytes += bytes.length;
-      this.#checkMemory();
+      if (!this.#isInStep) this.#checkMemory();
     });
     const making: Making = {
       head,
@@ -363,7 +365,9 @@ export class Snapshots {
     const making = this.#making;
     if (making === null || making.writer.abandoned || making.hasOverflowed) return false;
     if (making.sink.pendingBytes > MAX_PENDING_BYTES) return false;
+    this.#isInStep = true;
     if (making.writer.step(SCAN_RECORDS, false)) making.state = 'scanned';
+    this.#isInStep = false;
     return making.state === 'scanning' && !making.writer.isWaiting;
   }
 
