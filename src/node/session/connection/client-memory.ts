@@ -239,9 +239,9 @@ export class ClientMemory {
     this.refresh();
   }
 
-  /** Measures whether the process is about to reach its limit. It changes nothing, so a command may be running. */
-  isExhausted(): boolean {
-    return (this.measureFreeBytes?.() ?? this.freeBytes) < 2 * REQUEST_RESERVE_BYTES;
+  /** Measures whether less than `bytes` and a reserve are free. It changes nothing, so a command may be running. */
+  lacksFree(bytes: number): boolean {
+    return (this.measureFreeBytes?.() ?? this.freeBytes) < bytes + 2 * REQUEST_RESERVE_BYTES;
   }
 
   /** Ends the waits that would last too long. Call it at each tick, and then read the limits again. */

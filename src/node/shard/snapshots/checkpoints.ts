@@ -56,7 +56,7 @@ export interface CheckpointOwner {
   readonly vectors: VectorStore;
   readonly host: {
     readonly statistics: { readonly processed: number };
-    readonly clientMemory: { isExhausted(): boolean };
+    readonly clientMemory: { lacksFree(bytes: number): boolean };
   };
   /** The format level that the log, and therefore a snapshot, may use. */
   readonly formatLevel: number;
@@ -122,7 +122,7 @@ export class Checkpoints {
     const sizes = {
       logBytes: () => parts.applier.bytesSinceCheckpoint,
       commandCount: () => owner.host.statistics.processed,
-      lacksMemory: () => owner.host.clientMemory.isExhausted(),
+      lacksMemory: (bytes: number) => owner.host.clientMemory.lacksFree(bytes),
       isLeader: () => raft.role === 'leader',
       requestPermit: (nowMs: number) => this.permits.request(nowMs),
       freeBytes: () => Math.min(ports.disk.freeBytes, raft.minFreeBytes()),

@@ -71,8 +71,8 @@ export interface SnapshotsOptions extends Load {
   readonly logIsShort: () => boolean;
   /** The least free disk space of any voter that this member knows about. */
   readonly freeBytes: () => number;
-  /** The process is about to reach its memory limit. */
-  readonly lacksMemory: () => boolean;
+  /** The process cannot afford this much more memory. */
+  readonly lacksMemory: (bytes: number) => boolean;
   /** The keyspace differs from the primary's, so the next file is fetched instead of created. */
   readonly keyspaceDiffers: () => boolean;
 }
@@ -338,7 +338,9 @@ export class Snapshots {
 
   /** The scan cannot end within a command, so the next tick ends it. */
   #checkMemory(): void {
-    if (this.#making === null || !this.isBacklogged || !this.#options.lacksMemory()) return;
+    if (this.#making === null || !this.isBacklogged) return;
+    // The command needs the other half of the free memory for its undo data and its reply.
+    if (!this.#options.lacksMemory(this.#making.sink.pendingBytes - BACKLOG_BYTES)) return;
     this.#making.hasOverflowed = true;
     this.#making.sink.abandon();
   }
