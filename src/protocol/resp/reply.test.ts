@@ -114,3 +114,19 @@ test('one large value reserves less than twice its size', () => {
   writer.raw(new Uint8Array(10 << 20));
   expect(writer.bytes.length).toBeLessThan(20 << 20);
 });
+
+test.each([10, 20, 33, 42])(
+  'a growing reply and its copy stay within the limit of %d MiB',
+  (mib) => {
+    const writer = new ReplyWriter(mib << 20);
+    const element = new Uint8Array(100_000);
+    let copiedBytes = 0;
+    while (!writer.overflowed) {
+      const { bytes, length } = writer;
+      writer.raw(element);
+      if (writer.bytes !== bytes) copiedBytes = length;
+    }
+    expect(2 * copiedBytes).toBeLessThanOrEqual(writer.maxBytes);
+    expect(writer.maxBytes - writer.length).toBeLessThan(element.length);
+  },
+);

@@ -437,7 +437,11 @@ export class ReplyWriter {
     let capacity = this.bytes.length * 2;
     while (capacity < need) capacity *= 2;
     // A single large value is usually the whole reply, and many of those can wait for one commit.
-    if (capacity > LARGE_BYTES && count <= this.length) capacity *= 4;
+    if (capacity > LARGE_BYTES && count <= this.length) {
+      // The content exists twice during a copy, so the last one happens at half of the limit.
+      const halfBytes = Math.floor(this.maxBytes / 2);
+      capacity = need > halfBytes ? this.maxBytes : Math.min(4 * capacity, halfBytes);
+    }
     const grown = new Uint8Array(Math.min(capacity, this.maxBytes));
     grown.set(this.bytes.subarray(0, this.length));
     this.#use(grown);
