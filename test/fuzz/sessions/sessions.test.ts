@@ -23,7 +23,7 @@ test(`random sessions break no rule (SEED=${SEED})`, TIMEOUT, () => {
 });
 
 test('the fuzzer reaches every state, and every command with keys succeeds', TIMEOUT, () => {
-  const { output } = fuzz('--seed', '1', '--commands', '160000');
+  const { output } = fuzz('--seed', '1', '--commands', '200000');
   expect(output).toContain('never reached: none');
   const never = /never succeeded: (.*)/.exec(output)?.[1].split(' ') ?? [];
   const withKeys = never.filter((name) => WATCHED_COMMANDS.byName(name)?.hasKeys);
