@@ -2,7 +2,7 @@
  * Implements `npm run bench [-- CASE…]`, which compares Holdfast with redis-server and valkey-server in one run on the
  * same machine. CASE is GROUP:CASE or a prefix of it. Tables go to stdout and progress goes to stderr.
  */
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -43,6 +43,7 @@ import { describePinning, pinServers, CPU_COUNT } from './measure/cpus.ts';
 import { select } from './selection.ts';
 import { buildBaseline, commitOf } from './servers/baseline.ts';
 import { type Program, versionOf } from './servers/peers.ts';
+import { createScratchFolder } from './servers/scratch-folder.ts';
 
 const GROUPS: readonly Group[] = [
   defaultShard,
@@ -178,10 +179,7 @@ async function main(): Promise<void> {
       `${missing} is not installed, so its columns are omitted; run bin/setup --bench\n`,
     );
   }
-  mkdirSync(values.directory, { recursive: true });
-  const directory = mkdtempSync(join(values.directory, 'holdfast-bench-'));
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
-  process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
+  const directory = createScratchFolder(values.directory);
   const baseline = commit === undefined ? null : buildBaseline(commit, resolve(directory, commit));
   if (!values.unpinned) pinServers();
   process.stdout.write(`${describeRun(settings, peers)}\n`);

@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -12,6 +12,7 @@ import { progress } from '#bench/groups/group.ts';
 import { RESULTS_FILE, writePage } from '../../tools/docs/performance/generate.ts';
 import { currentConditions, currentSetup, ROOT } from './machine.ts';
 import { checkComplete, checkSetup, missingIn, type Results, type SectionName } from './results.ts';
+import { createScratchFolder } from '#bench/servers/scratch-folder.ts';
 
 const SECTION_PROCESS = join(import.meta.dirname, 'section-process.ts');
 /** Ends a section that hangs. The longest one takes about six minutes. */
@@ -63,10 +64,7 @@ async function main(): Promise<void> {
   let results = (resumes ? JSON.parse(readFileSync(savedFile, 'utf8')) : {}) as Partial<Results>;
   const setup = currentSetup(values.trial);
   checkSetup(results, setup);
-  mkdirSync(values.directory, { recursive: true });
-  const directory = mkdtempSync(join(values.directory, 'holdfast-bench-'));
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
-  process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
+  const directory = createScratchFolder(values.directory);
   for (const name of missingIn(results)) {
     const conditions = await currentConditions(directory, values['allow-busy'] || values.trial);
     const startMs = performance.now();

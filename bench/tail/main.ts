@@ -1,5 +1,5 @@
 /** Implements `npm run bench:tail`, which measures latency at a fixed rate while a shard does background work. */
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -10,6 +10,7 @@ import { Machines } from './machines.ts';
 import { renderTable, type ServerName, type TailResults } from './results.ts';
 import { HoldfastSubject, startValkey, type Subject } from './subjects.ts';
 import { EVENTS, measureTimeline, type Timeline } from './timeline.ts';
+import { createScratchFolder } from '#bench/servers/scratch-folder.ts';
 
 const HELP = `npm run bench:tail [-- OPTIONS EVENT…]
 
@@ -96,10 +97,7 @@ async function measure(name: ServerName, root: string, memberProgram?: string): 
 async function main(): Promise<void> {
   const unknown = positionals.find((name) => !['steady', ...EVENTS].includes(name));
   if (unknown !== undefined) throw new Error(`unknown event ${unknown}; see --help`);
-  mkdirSync(values.directory, { recursive: true });
-  const root = mkdtempSync(join(values.directory, 'holdfast-bench-'));
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
-  process.once('exit', () => rmSync(root, { recursive: true, force: true, maxRetries: 5 }));
+  const root = createScratchFolder(values.directory);
   const { against, output } = values;
   const setup = currentSetup(output === undefined);
   const conditions = await currentConditions(root, output === undefined);
