@@ -95,9 +95,11 @@ function onPortablePath(name: string, ...folders: string[]): Part {
     'TIERING_FULL=0',
   ];
   // The limit loads expect the native path's cost of a connection.
-  const commands = [
-    [...environment, ...npmRun('test:only', ...folders, '--exclude=**/limit-loads.test.ts')],
-  ];
+  const files = TEST_FILES.filter(
+    (file) => matchesAny(file, testsIn(...folders)) && !file.endsWith('/limit-loads.test.ts'),
+  );
+  const commands = [[...environment, ...npmRun('test:only', ...files)]];
+
   return { ...system(`portable-${name}`), commands };
 }
 
