@@ -28,9 +28,15 @@ async function persist(log: Log, term: number, request: Partial<Persist>): Promi
   await settle();
 }
 
-async function append(log: Log, from: number, to: number, term = 1): Promise<void> {
+async function append(
+  log: Log,
+  from: number,
+  to: number,
+  term = 1,
+  bytes = PAYLOAD_BYTES,
+): Promise<void> {
   for (let index = from; index <= to; index++) {
-    const payload = new Uint8Array(PAYLOAD_BYTES).fill(index);
+    const payload = new Uint8Array(bytes).fill(index);
     await persist(log, term, { truncateFrom: index, entries: [{ index, term, kind: 2, payload }] });
   }
 }
@@ -142,3 +148,22 @@ test('a power failure during retention and a log restart never joins two histori
   disk.eager = true;
   expect(log.firstRetainedIndex).toBe(26);
 });
+
+test.each([10, 1000, 4100, 11_000])(
+  'fillers do not displace retained entries of %i bytes',
+  async (bytes) => {
+    const counts: number[] = [];
+    for (const sectorBytes of [512, 4096]) {
+      const log = open(Object.assign(new SimulatedDisk(), { sectorBytes }));
+      onTestFinished(() => log.close());
+      log.retain(Infinity, 0);
+      await append(log, 1, 600, 1, bytes);
+      log.dropBefore(600);
+      log.retain(2 * SEGMENT_BYTES, 0);
+      expect(log.firstRetainedIndex).toBeGreaterThan(1);
+      counts.push(log.firstIndex - log.firstRetainedIndex);
+    }
+    // Headers take an eighth of such small segments.
+    expect(counts[1]).toBeGreaterThanOrEqual((7 / 8) * counts[0]);
+  },
+);

@@ -85,14 +85,26 @@ export class RetainedSegments {
     this.sizeBytes += segment.header.sizeBytes;
   }
 
-  /** Releases the oldest segments while the rest has `wantedBytes`, or less than `minFreeBytes` are free. */
+  /**
+   * Releases the oldest segments while the rest has `wantedBytes` without its fillers, or less than `minFreeBytes` are
+   * free.
+   */
   trim(wantedBytes: number, minFreeBytes: number): void {
     this.#wantedBytes = wantedBytes;
     while (this.#retained.length > 0) {
-      const restBytes = this.sizeBytes - this.#retained[0].segment.header.sizeBytes;
-      if (restBytes < wantedBytes && this.#supply.hasSpaceFor(minFreeBytes)) return;
+      if (this.#minBytesAfterOldest < wantedBytes && this.#supply.hasSpaceFor(minFreeBytes)) return;
       this.#release(1);
     }
+  }
+
+  /** Assumes that every entry was written alone and followed by a sync mark, both with the most fillers. */
+  get #minBytesAfterOldest(): number {
+    const { sectorBytes } = this.#location.files;
+    const oldest = this.#retained[0];
+    const sizeBytes = this.sizeBytes - oldest.segment.header.sizeBytes;
+    const entryCount = this.#retained[this.#retained.length - 1].lastIndex - oldest.lastIndex;
+    const writeCount = Math.min(2 * entryCount, sizeBytes / sectorBytes);
+    return sizeBytes - writeCount * (sectorBytes - BATCH_ALIGNMENT);
   }
 
   clear(): void {
