@@ -68,6 +68,8 @@ const TIGHT_UNSENT_BYTES = 64 * 1024;
 
 /** After slow commands of this total duration, a pipeline continues in the next event-loop iteration. */
 const YIELD_MS = 50;
+/** The same after this many commands without a login, so that a flood from anonymous clients keeps iterations short. */
+const YIELD_ANONYMOUS_COMMANDS = 16;
 const TRAFFIC_MASK = 2 ** 30 - 1;
 
 export class Session extends ClientState<SessionHost> implements SessionPort, MemoryUser {
@@ -457,7 +459,8 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
       if ((done & (PREFETCH_EVERY - 1)) === 0 && this.database === 0) {
         prefetchKeys(decoder, host.keyspace);
       }
-      const yields = this.slowCommandMs > YIELD_MS && decoder.hasUnparsedInput;
+      const floods = done >= YIELD_ANONYMOUS_COMMANDS && this.authRequired;
+      const yields = (floods || this.slowCommandMs > YIELD_MS) && decoder.hasUnparsedInput;
       if (host.overloaded || output.bytesSoFar > freeBytes || yields) {
         this.input.stop();
         break;

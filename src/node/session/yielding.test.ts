@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { request, TestHost } from './testing/host.ts';
+import { request, TestHost, CLOSED_DEFAULT } from './testing/host.ts';
 
 test('a pipeline of slow commands yields to other clients, and then continues', () => {
   const host = new TestHost();
@@ -31,4 +31,14 @@ test('the slow commands of all clients share one budget, which a tick renews', (
   expect(holds).toEqual([false, false, false, true]);
   host.runner.ticked();
   expect(host.runner.holdsCommands).toBe(false);
+});
+
+test('a pipeline without a login runs 16 commands in each iteration, and gets every reply', () => {
+  const host = new TestHost([CLOSED_DEFAULT]);
+  const client = host.connect();
+  client.raw(Buffer.from('GET key\r\n'.repeat(40)));
+  for (const count of [16, 16, 8]) {
+    expect(client.connection.take().match(/-NOAUTH/g)).toHaveLength(count);
+    host.turn();
+  }
 });
