@@ -15,13 +15,13 @@ function run(
 ): { collections: number[]; trims: number[] } {
   let nowMs = 0;
   vi.spyOn(process, 'constrainedMemory').mockReturnValue(containerMib * MIB);
-  vi.spyOn(process.memoryUsage, 'rss').mockImplementation(() => residentMibAt(nowMs) * MIB);
   const collections: number[] = [];
   const trims: number[] = [];
   const watch = new GcMonitor(
     1024 * MIB,
     () => void trims.push(nowMs / 1000),
     () => void collections.push(nowMs / 1000),
+    () => residentMibAt(nowMs) * MIB,
   );
   for (nowMs = 1000; nowMs <= 60_000; nowMs += 100)
     watch.check(nowMs, connectionMibAt(nowMs) * MIB);

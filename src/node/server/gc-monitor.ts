@@ -69,12 +69,19 @@ export class GcMonitor {
   readonly #limitsYoungGeneration: boolean;
   readonly #collect: () => void;
   readonly #trim: () => void;
+  readonly #residentBytes: () => number;
 
   /**
    * @param memoryLimitBytes 0 for no limit.
    * @param trim returns the free pages of the C heap to the kernel.
    */
-  constructor(memoryLimitBytes: number, trim: () => void, collect = collectGarbage) {
+  constructor(
+    memoryLimitBytes: number,
+    trim: () => void,
+    collect = collectGarbage,
+    residentBytes = measureResidentBytes,
+  ) {
+    this.#residentBytes = residentBytes;
     this.#collect = collect;
     this.#trim = trim;
     const limit = memoryLimitBytes || Number.POSITIVE_INFINITY;
@@ -129,7 +136,7 @@ export class GcMonitor {
 
   /** Updates {@link freeBytes} and returns the resident size. */
   #measure(): number {
-    const residentBytes = measureResidentBytes();
+    const residentBytes = this.#residentBytes();
     this.freeBytes = this.#containerBytes - residentBytes + RECLAIMABLE_BYTES;
     return residentBytes;
   }
