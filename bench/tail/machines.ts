@@ -3,11 +3,12 @@
  * write rates. The primary has the first CPU, and all other processes share the last one. There, the load generator
  * has priority, and a follower that is much busier than the other one gets only the time that is left.
  */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { CPU_COUNT } from '#bench/measure/cpus.ts';
 import { mainThreadNanoseconds } from '#bench/measure/process-cpu.ts';
+import { invariant } from '#base/invariant.ts';
 
 export interface VolumeType {
   readonly bytesPerSecond: number;
@@ -33,6 +34,18 @@ function pin(pid: number, cpus: string | number): void {
   spawnSync('taskset', ['-a', '-c', '-p', String(cpus), String(pid)]);
 }
 
+/** Returns a function that returns the share of steal time since this call. */
+export function measureSteal(): () => number {
+  // Steal time is the last of the eight states.
+  const ticksByState = (): number[] =>
+    readFileSync('/proc/stat', 'utf8').split(/\s+/).slice(1, 9).map(Number);
+  const before = ticksByState();
+  return () => {
+    const ticks = ticksByState().map((count, at) => count - before[at]);
+    return Number((ticks[7] / ticks.reduce((sum, count) => sum + count)).toFixed(3));
+  };
+}
+
 export class Machines {
   readonly #type: VolumeType;
   readonly #diskGroup: string;
@@ -48,7 +61,8 @@ export class Machines {
       );
     this.#type = type;
     process.prependListener('exit', this.close);
-    this.#diskGroup = this.#group('blkio', process.pid);
+    this.#diskGroup = this.#group('blkio');
+    this.#group('cpu');
     const timer = setInterval(() => this.#balance(), BALANCE_MS);
     const [, ownCpus] = run('taskset', '-c', '-p', process.pid).split(': ');
     this.#cleanUps.push(
@@ -90,10 +104,11 @@ export class Machines {
     }
     for (const pid of [process.pid, generatorPid]) pin(pid, CPU_COUNT - 1);
     run('chrt', '-f', '-p', 1, generatorPid);
+    for (const cpu of [0, CPU_COUNT - 1]) this.#keepAwake(cpu);
   }
 
   place(pid: number, place: Place): void {
-    for (const group of [this.#diskGroup, this.#group('cpu', pid)])
+    for (const group of [this.#diskGroup, this.#group('cpu', `/${pid}`)])
       writeFileSync(join(group, 'cgroup.procs'), String(pid));
     pin(pid, place === 'primary' ? 0 : CPU_COUNT - 1);
     this.#setIdle(pid, place === 'background');
@@ -119,11 +134,26 @@ export class Machines {
   }
 
   #setIdle(pid: number, isIdle: boolean): void {
-    writeFileSync(join(this.#group('cpu', pid), 'cpu.idle'), isIdle ? '1' : '0');
+    writeFileSync(join(this.#group('cpu', `/${pid}`), 'cpu.idle'), isIdle ? '1' : '0');
   }
 
-  #group(controller: string, pid: number): string {
-    const path = join(CGROUPS, controller, `holdfast-bench-${pid}`);
+  /**
+   * Spins on the CPU while nothing else runs. A hypervisor can take milliseconds to wake a virtual CPU that has halted.
+   */
+  #keepAwake(cpu: number): void {
+    const spinner = spawn('setpriv', ['--pdeathsig', 'KILL', 'sh', '-c', 'while :; do :; done'], {
+      stdio: 'ignore',
+    });
+    invariant(spinner.pid !== undefined, 'setpriv is installed');
+    this.#cleanUps.unshift(() => spinner.kill('SIGKILL'));
+    const group = this.#group('cpu', '-idle');
+    writeFileSync(join(group, 'cpu.idle'), '1');
+    writeFileSync(join(group, 'cgroup.procs'), String(spinner.pid));
+    pin(spinner.pid, cpu);
+  }
+
+  #group(controller: string, suffix = ''): string {
+    const path = join(CGROUPS, controller, `holdfast-bench-${process.pid}${suffix}`);
     if (existsSync(path)) return path;
     mkdirSync(path);
     this.#cleanUps.push(() => {

@@ -6,7 +6,7 @@ import { cpuNanoseconds } from '#bench/measure/process-cpu.ts';
 import { incompressible } from '#bench/servers/incompressible.ts';
 
 import { Generator, type Percentiles, type Phase, type SteadyLoad } from './load.ts';
-import type { Machines } from './machines.ts';
+import { type Machines, measureSteal } from './machines.ts';
 import { type Subject, untilInfo } from './subjects.ts';
 
 /** In the order in which they run. Nothing can follow a migration, which halves the data. */
@@ -17,6 +17,8 @@ export interface MeasuredPhase extends Phase {
   readonly name: EventName | 'steady';
   /** The share of one CPU that each process used, the primary first. It is 0 for a process that was replaced. */
   readonly cpuShares: readonly number[];
+  /** The share of the CPUs' time that a hypervisor gave to other machines. */
+  readonly stolenShare: number;
   /** By stage of a commit: the number of batches that spent more than 5 ms in it. */
   readonly slowStages: Readonly<Record<string, number>>;
 }
@@ -108,6 +110,7 @@ async function measurePhase(
   work: () => Promise<void>,
 ): Promise<MeasuredPhase> {
   const slowBefore = await slowStagesOf(subject);
+  const stolenShareSinceStart = measureSteal();
   let spentNs: number[] = [];
   const phase = await generator.measure(
     subject.endpoint,
@@ -120,16 +123,17 @@ async function measurePhase(
         .map((pid) => Math.max(0, cpuNanoseconds(pid) - (beforeNs.get(pid) ?? Infinity)));
     },
   );
+  const stolenShare = stolenShareSinceStart();
   const slowStages = await slowStagesOf(subject);
   for (const [stage, count] of Object.entries(slowBefore)) slowStages[stage] -= count;
   const cpuShares = spentNs.map((ns) => Number((ns / 1e9 / phase.seconds).toFixed(2)));
   const shown = ({ p50Ms, p99Ms, maxMs }: Percentiles): string => `${p50Ms}/${p99Ms}/${maxMs}`;
   progress(
     `tail, ${name}: ${phase.seconds} s, GET ${shown(phase.get)}, SET ${shown(phase.set)}, generator ${shown(phase.generator)} ms, ` +
-      `CPU ${cpuShares.join(' ')}, slow ${JSON.stringify(slowStages)}\n` +
+      `CPU ${cpuShares.join(' ')}, stolen ${stolenShare}, slow ${JSON.stringify(slowStages)}\n` +
       `  GET p99 by second: ${phase.get.bySecondMs.join(' ')}\n  SET p99 by second: ${phase.set.bySecondMs.join(' ')}`,
   );
-  return { name, ...phase, cpuShares, slowStages };
+  return { name, ...phase, cpuShares, stolenShare, slowStages };
 }
 
 async function slowStagesOf(subject: Subject): Promise<Record<string, number>> {
