@@ -24,7 +24,7 @@ export interface Subject {
   pids(): readonly number[];
   /** Ends the work that loading the data has caused, and moves the processes to their machines. */
   settle(): Promise<void>;
-  /** Waits for the work that can follow an event, such as a log member's fetch after a backup. */
+  /** Waits for the work that follows a backup, such as a log member's fetch. */
   rest?(): Promise<void>;
   snapshot(): Promise<void>;
   backup(): Promise<void>;

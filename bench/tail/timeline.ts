@@ -64,7 +64,7 @@ export async function measureTimeline(
     await generator.measure(subject.endpoint, 0, () => sleep(GENERATOR_WARM_UP_MS));
     const timeline: MeasuredPhase[] = [];
     for (const name of names) {
-      await subject.rest?.();
+      if (timeline.at(-1)?.name === 'backup') await subject.rest?.();
       const work = await prepare(subject, name, load.keys);
       if (work !== undefined) timeline.push(await measurePhase(subject, generator, name, work));
     }
