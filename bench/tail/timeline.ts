@@ -32,7 +32,7 @@ const LEAD_MS = 500;
 const STEADY_MS = 11_900;
 const NEW_PRIMARY_MS = 4900;
 /** The time to create one key that expires, with a margin. */
-const EXPIRING_KEY_MS = 0.02;
+const EXPIRING_KEY_MS = 0.03;
 const STAGE_BUCKET =
   /^holdfast_commit_stage_duration_seconds_bucket\{le="(0\.005|\+Inf)",stage="(\w+)".* (\d+)$/gm;
 
