@@ -28,7 +28,8 @@ export interface Subject {
   rest?(): Promise<void>;
   snapshot(): Promise<void>;
   backup(): Promise<void>;
-  rejoin(): Promise<void>;
+  /** Stops the replica, if there is one. Resolves with a function that starts it and waits until it has caught up. */
+  prepareRejoin(): Promise<() => Promise<void>>;
   /** Resolves when a member that has never served clients is the primary. */
   failOver?(): Promise<void>;
   /** Adds a shard. Resolves when the first slots move, with a function that waits for the last ones. */
@@ -43,6 +44,8 @@ const POLL_MS = 250;
 const TIMEOUT_MS = 900_000;
 /** A pod takes about this long to be replaced. */
 const DOWN_MS = 3000;
+/** A virtual machine may return the memory of a killed process to its host, which stalls all disks repeatedly. */
+const MEMORY_RETURN_MS = 15_000;
 const OPTIONS: HoldfastOptions = {
   title: 'Holdfast',
   voters: 3,
@@ -149,16 +152,19 @@ export class HoldfastSubject implements Subject {
     if (report.type !== 'backup') throw new Error(JSON.stringify(report));
   }
 
-  async rejoin(): Promise<void> {
+  async prepareRejoin(): Promise<() => Promise<void>> {
     const { cluster } = this.server;
     const [{ name }] = cluster
       .members()
       .filter((one) => one.kind === 'data' && one.name !== this.#primary);
     const restart = await cluster.halt(name);
-    await sleep(DOWN_MS);
-    restart();
-    await poll('the replica to be ready', async () => (await cluster.statusOf(name)).ready);
-    this.#machines.place(this.server.pidOf(name), 'follower');
+    await sleep(MEMORY_RETURN_MS);
+    return async () => {
+      await sleep(DOWN_MS);
+      restart();
+      await poll('the replica to be ready', async () => (await cluster.statusOf(name)).ready);
+      this.#machines.place(this.server.pidOf(name), 'follower');
+    };
   }
 
   async failOver(): Promise<void> {
@@ -243,7 +249,7 @@ export async function startValkey(
     settle: async () => machines.place(server.pids()[0], 'primary'),
     snapshot: () => inChild('BGREWRITEAOF'),
     backup: () => inChild('BGSAVE'),
-    rejoin: async () => {
+    prepareRejoin: async () => async () => {
       await sleep(DOWN_MS);
       const replica = await kind.start(join(directory, 'replica'));
       try {

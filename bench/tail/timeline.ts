@@ -1,4 +1,5 @@
 /** Loads a server with data, and then measures a steady load during one event after the other. */
+import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { progress } from '#bench/groups/group.ts';
 import { fill, runLoad } from '#bench/load/run.ts';
@@ -82,6 +83,7 @@ async function prepare(
 ): Promise<(() => Promise<void>) | undefined> {
   if (name === 'steady') return () => sleep(STEADY_MS);
   if (name === 'expiry') return await prepareExpiry(subject, Math.ceil(keys / 2));
+  if (name === 'rejoin') return await subject.prepareRejoin();
   if (name === 'migration') return await subject.startMigration?.();
   if (name !== 'failover') return () => subject[name]();
   await subject.failOver?.();
@@ -116,7 +118,8 @@ async function measurePhase(
     subject.endpoint,
     name === 'failover' ? 0 : LEAD_MS,
     async () => {
-      const beforeNs = new Map(subject.pids().map((pid) => [pid, cpuNanoseconds(pid)]));
+      const running = subject.pids().filter((pid) => existsSync(`/proc/${pid}`));
+      const beforeNs = new Map(running.map((pid) => [pid, cpuNanoseconds(pid)]));
       await work();
       spentNs = subject
         .pids()
