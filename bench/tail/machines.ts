@@ -23,6 +23,7 @@ export type Place = 'primary' | 'follower' | 'background';
 const CGROUPS = '/sys/fs/cgroup';
 const VOLUME_SIZE = '8G';
 const BALANCE_MS = 100;
+const EXIT_TIMEOUT_MS = 10_000;
 const MUCH_BUSIER = 1.5;
 
 function run(program: string, ...args: (string | number)[]): string {
@@ -32,6 +33,20 @@ function run(program: string, ...args: (string | number)[]): string {
 function pin(pid: number, cpus: string | number): void {
   // It fails if a thread exits meanwhile, and still pins the others.
   spawnSync('taskset', ['-a', '-c', '-p', String(cpus), String(pid)]);
+}
+
+/** After an interruption, the group has running processes, and exiting ones that cannot be moved. */
+function removeGroup(controller: string, path: string): void {
+  for (const endMs = Date.now() + EXIT_TIMEOUT_MS; existsSync(path); ) {
+    try {
+      for (const pid of readFileSync(join(path, 'cgroup.procs'), 'utf8').match(/\d+/g) ?? [])
+        writeFileSync(join(CGROUPS, controller, 'cgroup.procs'), pid);
+      rmdirSync(path);
+    } catch (error) {
+      if (Date.now() > endMs) throw error;
+      run('sleep', 0.05);
+    }
+  }
 }
 
 /** Returns a function that returns the share of steal time since this call. */
@@ -156,12 +171,7 @@ export class Machines {
     const path = join(CGROUPS, controller, `holdfast-bench-${process.pid}${suffix}`);
     if (existsSync(path)) return path;
     mkdirSync(path);
-    this.#cleanUps.push(() => {
-      // After an interruption, the servers are still running.
-      for (const left of readFileSync(join(path, 'cgroup.procs'), 'utf8').match(/\d+/g) ?? [])
-        writeFileSync(join(CGROUPS, controller, 'cgroup.procs'), left);
-      rmdirSync(path);
-    });
+    this.#cleanUps.push(() => removeGroup(controller, path));
     return path;
   }
 }
