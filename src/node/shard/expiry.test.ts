@@ -69,3 +69,12 @@ test('an iteration deletes few keys, also after the member was idle', () => {
   time.nowMs += 100;
   expect(Math.max(...tick(), ...tick())).toBeLessThanOrEqual(125);
 });
+
+test('a backlog that shrinks keeps the configured effort, however long it lasts or ticks are late', () => {
+  const { keyspace, time, tick } = start();
+  fill(keyspace, 12_000);
+  for (const lateMs of [0, 50, 5000, 0]) {
+    time.nowMs += lateMs;
+    expect(thousands(tick())).toBe(2);
+  }
+});
