@@ -20,15 +20,19 @@ export interface TailResults {
 
 type PhaseName = MeasuredPhase['name'];
 
-const PHASE_TITLES: Readonly<Record<PhaseName, string>> = {
+export const PHASE_TITLES: Readonly<Record<PhaseName, string>> = {
   steady: 'Steady',
   snapshot: 'Snapshot',
   backup: 'Backup',
   rejoin: 'Rejoin',
   expiry: 'Mass expiry',
   failover: 'New primary',
-  migration: 'Slot migration',
+  migration: 'Migration',
 };
+
+export function phasesNamed(rounds: readonly Timeline[], name: PhaseName): MeasuredPhase[] {
+  return rounds.flat().filter((phase) => phase.name === name);
+}
 
 /** Returns NaN if no round has the phase. */
 function medianIn(
@@ -36,12 +40,7 @@ function medianIn(
   name: PhaseName,
   valueOf: (phase: MeasuredPhase) => number,
 ): number {
-  return median(
-    rounds
-      .flat()
-      .filter((phase) => phase.name === name)
-      .map(valueOf),
-  );
+  return median(phasesNamed(rounds, name).map(valueOf));
 }
 
 /** Each ratio divides a p99 by the same server's steady p99. */

@@ -1,7 +1,7 @@
 /** Checks that the performance page, its charts and the README's rows are those of the committed results. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { PAGE_FILE, readResults, renderFiles } from './generate.ts';
+import { PAGE_FILE, readResults, renderFiles, readTailResults } from './generate.ts';
 import { warningsOf } from './page.ts';
 
 function read(path: string): string {
@@ -26,4 +26,9 @@ test('no figure or name is missing', () => {
 
 test('the results come from a complete run on an idle machine', () => {
   expect(warningsOf(results)).toEqual([]);
+});
+
+test('the latency during background work is the median of at least three runs of each server', () => {
+  const { holdfast, valkey, control } = readTailResults().servers;
+  expect(Math.min(holdfast.length, valkey.length, control.length)).toBeGreaterThanOrEqual(3);
 });

@@ -1,10 +1,12 @@
-/** Writes the performance page, its charts and the README's headline rows from the results of `npm run bench:page`. */
+/** Writes the performance page, its charts and the README's rows from the results of `bench:page` and `bench:tail`. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { checkComplete, type Results } from '#bench/page/results.ts';
 import { renderCharts } from './charts.ts';
 import { withHeadline } from './headline.ts';
 import { renderPage } from './page.ts';
+import type { TailResults } from '#bench/tail/results.ts';
+import { drawTailChart } from './tail-chart.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const FOLDER = 'docs/reference/performance';
@@ -18,10 +20,16 @@ export function readResults(root = ROOT): Results {
   return results;
 }
 
+export function readTailResults(): TailResults {
+  return JSON.parse(readFileSync(join(ROOT, FOLDER, 'tail.json'), 'utf8')) as TailResults;
+}
+
 /** Returns the content of each generated file, by its path. */
 export function renderFiles(results: Results, readme: string): [path: string, text: string][] {
+  const tail = readTailResults();
   return [
-    [PAGE_FILE, renderPage(results)],
+    [PAGE_FILE, renderPage(results, tail)],
+    [`${FOLDER}/tail.svg`, drawTailChart(tail)],
     ['README.md', withHeadline(readme, results)],
     ...Object.entries(renderCharts(results)).map(([name, svg]): [string, string] => [
       `${FOLDER}/${name}.svg`,

@@ -17,12 +17,15 @@ import {
   typical,
 } from './loads.ts';
 import { renderSummary } from './summary.ts';
+import { renderTable, type TailResults } from '#bench/tail/results.ts';
 
 const METHOD = '../internals/performance-method.md';
 
-export function renderPage(results: Results): string {
+export function renderPage(results: Results, tail: TailResults): string {
   return page([
-    title('Performance', 'performance/results.json'),
+    title('Performance', 'performance/*.json'),
+    ...warningsOf(results),
+    ...backgroundWork(tail),
     ...introduction(results),
     '## Summary',
     ...renderSummary(results),
@@ -50,12 +53,25 @@ export function warningsOf(results: Results): string[] {
   ];
 }
 
+function backgroundWork({ setup, conditions, load, servers }: TailResults): string[] {
+  const { get, set } = load.perSecond;
+  const stolenShare = median(servers.holdfast.map(([steady]) => steady.stolenShare));
+  return [
+    '## Latency during background work',
+    '![Latency over time during each event](performance/tail.svg)',
+    `A shard with ${formatNumber((load.keys * load.valueBytes) / 1e6)} MB receives ${formatNumber(get)} GETs and ${formatNumber(set)} SETs per second. Valkey ${setup.valkey} is one process with \`appendfsync always\`, and shares its CPU with its child processes.
+The chart and the table show the median of ${servers.holdfast.length} [runs](performance/tail.json) (${conditions.date.slice(0, 10)}, commit \`${setup.commit.slice(0, 8)}\`), with ratios to the steady load.
+Steal time, here ${Math.round(100 * stolenShare)} %, raises the steady p99 and so lowers these ratios ([method](${METHOD}#latency-during-background-work)).`,
+    renderTable(servers.holdfast, servers.valkey, servers.control),
+  ];
+}
+
 function introduction(results: Results): string[] {
   const { setup, conditions, figures } = results.shard;
   const syncMs = median(Object.values(results).map((section) => section.conditions.syncMs));
   return [
-    ...warningsOf(results),
-    `This page compares Holdfast with Valkey ${setup.valkey}. All figures come from one run of \`npm run bench:page\`, on
+    '## Setup',
+    `The other sections use Valkey ${setup.valkey}. Their figures come from one run of \`npm run bench:page\`, on
 ${conditions.date.slice(0, 10)} at commit \`${setup.commit.slice(0, 8)}\`. The [raw results](performance/results.json) have every round, and [Benchmarking](${METHOD})
 explains the method and where the time goes.`,
     `The machine has ${setup.cpuCount} CPUs (${setup.cpuModel}) and ${Math.round(setup.memoryBytes / 2 ** 30)} GiB of memory, and its disk syncs 4 KiB in ${formatNumber(syncMs)} ms. It runs Linux ${setup.kernel} and
