@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { withDefaults } from '#protocol/config/arguments.ts';
-import { memberOptionsOf } from './configure.ts';
+import { memberOptionsOf, raftOptionsOf } from './configure.ts';
 
 const OPTIONS = withDefaults({ member: 'a', shard: '0001', cluster: 'shop', dataDir: '/data' });
 
@@ -10,4 +10,11 @@ test('in standalone mode, commands wait for a primary for longer than an electio
   expect(parkMs('no')).toBe(10_000);
   expect(parkMs('yes')).toBe(1200);
   expect(parkMs('no', false)).toBe(1200);
+});
+
+test('the bytes in flight to a follower are a whole number, because they limit reads of the log', () => {
+  for (let extraBytes = 0; extraBytes < 8; extraBytes++) {
+    const options = { ...OPTIONS, maxBatchBytes: 1024, maxInFlightBytes: 2 ** 23 + extraBytes };
+    expect(raftOptionsOf(options).maxInFlightBytes).toBe(2 ** 20);
+  }
 });

@@ -119,7 +119,7 @@ export function raftOptionsOf(
     // The link to each follower keeps two send buffers of about this size.
     maxInFlightBytes: Math.min(
       MAX_SENT_AHEAD_BYTES,
-      Math.max(options.maxBatchBytes, options.maxInFlightBytes / 8),
+      Math.max(options.maxBatchBytes, Math.floor(options.maxInFlightBytes / 8)),
     ),
     maxCachedBytes: options.maxLogCacheBytes,
   };
