@@ -8,6 +8,9 @@ import { createSecureContext } from 'node:tls';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+const ROTATION_ATTEMPTS = 20;
+const ROTATION_RETRY_MS = 100;
+
 /** The contents of a TLS directory. */
 export interface Certificates {
   readonly cert: Buffer;
@@ -93,6 +96,21 @@ export class TlsFiles {
 /** Reads and checks a directory. Throws {@link TlsFilesError}. */
 export function readMaterial(directory: string): TlsMaterial {
   return check(readFiles(directory), directory);
+}
+
+/**
+ * Blocks until the files are usable, for two seconds at most. A process may start between the replacement of its key
+ * and that of its certificate.
+ */
+export function awaitRotation(directory: string, sleep: (durationMs: number) => void): void {
+  for (let attempt = 0; attempt < ROTATION_ATTEMPTS; attempt++) {
+    try {
+      readMaterial(directory);
+      return;
+    } catch {
+      sleep(ROTATION_RETRY_MS);
+    }
+  }
 }
 
 function readFiles(directory: string): Certificates {

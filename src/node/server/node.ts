@@ -33,7 +33,7 @@ import { type Identity, openIdentityOrDamage } from '#node/log/identity.ts';
 import type { Log } from '#node/log/log.ts';
 import { ClientListener } from '#node/net/clients.ts';
 import { clusterIdOf } from '#node/net/identity.ts';
-import { TlsFiles } from '#node/net/tls-files.ts';
+import { TlsFiles, awaitRotation } from '#node/net/tls-files.ts';
 import { NO_HEARTBEAT_THREAD } from '#node/raft/options.ts';
 import { EXTERNAL_LISTENER } from '#node/session/connection/connection.ts';
 import { COMMAND_DURATION_BOUNDS_SECONDS } from '#node/session/statistics.ts';
@@ -538,6 +538,7 @@ export class Node implements AdminNode {
 
   #tlsFiles(directory: string): TlsFiles | null {
     if (directory === '') return null;
+    awaitRotation(directory, stall);
     return new TlsFiles({
       directory,
       reloadMs: this.#options.tlsReloadMs,
