@@ -1,4 +1,4 @@
-/** A member that restarts with a long log and no snapshot must not read the whole log into memory at once. */
+/** Tests a member that restarts without a snapshot, and has a long log to replay or to receive. */
 import { expect, test } from 'vitest';
 import { ask } from './clients/ask.ts';
 import { SimShard } from './parts/shard.ts';
@@ -27,3 +27,18 @@ test.each(['log', 'data'])('a restarted %s member holds only a slice of its log'
   expect(mostUnapplied).toBeLessThan(8);
   expect(shard.divergence()).toEqual([]);
 });
+
+test.each([91, 92, 93, 94, 95, 96])(
+  'a restarted replica is ready only when it has the writes that it missed (seed %i)',
+  (seed) => {
+    const shard = new SimShard({ seed });
+    const primary = shard.ready();
+    const client = shard.connect(primary);
+    const node = shard.members.filter((one) => one !== primary && one.kind === 'data')[0];
+    shard.crash(node);
+    for (let key = 0; key < 24; key++) ask(shard, client, 'SET', `k${key}`, 'x'.repeat(MIB / 8));
+    shard.start(node);
+    expect(shard.world.runUntilDone(() => node.member?.caughtUpOnce === true, 5000)).toBe(true);
+    expect(node.member?.keyspace.size).toBe(24);
+  },
+);

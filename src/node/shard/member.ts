@@ -64,6 +64,7 @@ import { Checkpoints } from './snapshots/checkpoints.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
 import { keyspaceOf, Tiering } from './tiering.ts';
 import type { WriteGate } from './write-gate.ts';
+import { CatchUpGoal } from './replication/catch-up-goal.ts';
 
 /** The reason why a membership change was refused, or `Unknown` if its outcome is unknown. */
 export type ChangeRefusal = MembershipRefusal | 'StaleTerm' | 'Unknown';
@@ -117,6 +118,7 @@ export class Member implements MemberState {
   readonly #formatEntries: FormatEntries;
   readonly #heartbeat: HeartbeatWatch;
   readonly #lastIndexAtStart: number;
+  readonly #catchUpGoal: CatchUpGoal;
   /** Monotonic time of the last tick. */
   #tickedMs = 0;
 
@@ -145,6 +147,7 @@ export class Member implements MemberState {
     this.keyspace.conflicts.listener = (conflict) => this.convergence.conflict(conflict);
     this.#expiry = new Expiry(this.keyspace, ports.clock);
     this.#lastIndexAtStart = recovered.lastIndex;
+    this.#catchUpGoal = new CatchUpGoal(options.raft.electionTimeoutMs);
     this.batches = new Batches(limits.maxEntryBytes);
     this.#batchCloser = new BatchCloser(this, ports.clock);
     this.lags = new Lags(this.batches, ports.clock);
@@ -268,7 +271,10 @@ export class Member implements MemberState {
     if (frameType === PEER_FRAME_OUTDATED) this.generations.onOutdated(fromMemberId);
     if (message === null || !this.generations.admits(message)) return;
     this.raft.step(message, now);
-    if (message.from === this.raft.leaderId) this.leaderContactMs = now;
+    if (message.from === this.raft.leaderId) {
+      this.leaderContactMs = now;
+      if (!this.caughtUpOnce) this.#catchUpGoal.observe(message, now);
+    }
     const hasReturned =
       message.type === 'heartbeat-reply' && this.#returns.heartbeatAnswered(message.from, now);
     if (message.type === 'append-reply' || hasReturned) this.#clients.logAdvanced();
@@ -575,13 +581,15 @@ export class Member implements MemberState {
 
   #updateCaughtUp(): void {
     const { raft } = this;
-    const hasLeaderContact =
-      raft.role === 'leader' ? raft.ownTermCommitted : this.leaderContactMs > 0;
+    const hasReachedLeader =
+      raft.role === 'leader'
+        ? raft.ownTermCommitted
+        : this.#catchUpGoal.isReached(raft.commitIndex, this.#tickedMs);
     // A new member has caught up once it is a voter, which requires the log up to that config entry.
     const votes = raft.membership.voters.includes(raft.id);
     const goal = Math.max(Math.min(this.#lastIndexAtStart, raft.lastIndex), raft.configIndex);
     this.caughtUpOnce =
-      hasLeaderContact && votes && raft.commitIndex >= goal && this.applier.caughtUp;
+      hasReachedLeader && votes && raft.commitIndex >= goal && this.applier.caughtUp;
   }
 
   #guardClock(): void {
