@@ -63,18 +63,20 @@ export function measureSteal(): () => number {
 
 export class Machines {
   readonly #type: VolumeType;
+  readonly #spins: boolean;
   readonly #diskGroup: string;
   readonly #devices: string[] = [];
   readonly #cleanUps: (() => unknown)[] = [];
   /** By PID: the CPU time of a follower at the last check. */
   readonly #followers = new Map<number, number>();
 
-  constructor(type: VolumeType) {
+  constructor(type: VolumeType, spins: boolean) {
     if (process.getuid?.() !== 0 || !existsSync(`${CGROUPS}/cpu/cpu.idle`) || CPU_COUNT < 2)
       throw new Error(
         'this benchmark needs root, two CPUs, and Linux 5.15 or later with cgroup v1',
       );
     this.#type = type;
+    this.#spins = spins;
     process.prependListener('exit', this.close);
     this.#diskGroup = this.#group('blkio');
     this.#group('cpu');
@@ -119,7 +121,7 @@ export class Machines {
     }
     for (const pid of [process.pid, generatorPid]) pin(pid, CPU_COUNT - 1);
     run('chrt', '-f', '-p', 1, generatorPid);
-    for (const cpu of [0, CPU_COUNT - 1]) this.#keepAwake(cpu);
+    if (this.#spins) for (const cpu of [0, CPU_COUNT - 1]) this.#keepAwake(cpu);
   }
 
   place(pid: number, place: Place): void {
