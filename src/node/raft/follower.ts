@@ -82,6 +82,16 @@ export function refuseEarlierTerm(core: Core, leader: string): void {
 }
 
 /**
+ * Makes the leader send an append, by rejecting the entry after the log. Leaders of every version then probe this
+ * member. The rejection promises nothing, and cannot be taken for a lost log (SPEC R10).
+ */
+export function requestAppend(core: Core): void {
+  const { log, leaderId } = core;
+  if (core.role !== 'follower' || leaderId === '') return;
+  refuse(core, { from: leaderId, sentMs: NOTHING_SENT_MS }, log.lastIndex + 1, core.term);
+}
+
+/**
  * Records that the heartbeat thread acknowledged the current term's leader at `atMs`, which is a promise not to vote.
  */
 export function onThreadHeartbeat(core: Core, atMs: number): void {
@@ -108,7 +118,7 @@ export function followLeader(core: Core, leader: string): void {
  */
 function refuse(
   core: Core,
-  message: Append | Heartbeat,
+  message: Pick<Append, 'from' | 'sentMs'>,
   prevIndex: number,
   prevTerm: number,
 ): void {

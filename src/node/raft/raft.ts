@@ -166,6 +166,11 @@ export class Raft {
     if (message.to === this.id && message.from !== this.id) this.#dispatch(message);
   }
 
+  /** Asks the leader for an append, because only an append carries its commit index. Repeat it until one arrives. */
+  requestAppend(): void {
+    follower.requestAppend(this.#core);
+  }
+
   /** Runs the timers. Call it no later than {@link dueMs}, and about every 10 ms while there is work in progress. */
   tick(nowMs: number): void {
     const core = this.#core;

@@ -64,7 +64,6 @@ import { Checkpoints } from './snapshots/checkpoints.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
 import { keyspaceOf, Tiering } from './tiering.ts';
 import type { WriteGate } from './write-gate.ts';
-import { CatchUpGoal } from './replication/catch-up-goal.ts';
 
 /** The reason why a membership change was refused, or `Unknown` if its outcome is unknown. */
 export type ChangeRefusal = MembershipRefusal | 'StaleTerm' | 'Unknown';
@@ -118,7 +117,8 @@ export class Member implements MemberState {
   readonly #formatEntries: FormatEntries;
   readonly #heartbeat: HeartbeatWatch;
   readonly #lastIndexAtStart: number;
-  readonly #catchUpGoal: CatchUpGoal;
+  /** The commit index in the leader's last append. A heartbeat names only entries that this member has. */
+  #leaderCommitIndex = Infinity;
   /** Monotonic time of the last tick. */
   #tickedMs = 0;
 
@@ -147,7 +147,6 @@ export class Member implements MemberState {
     this.keyspace.conflicts.listener = (conflict) => this.convergence.conflict(conflict);
     this.#expiry = new Expiry(this.keyspace, ports.clock);
     this.#lastIndexAtStart = recovered.lastIndex;
-    this.#catchUpGoal = new CatchUpGoal(options.raft.electionTimeoutMs);
     this.batches = new Batches(limits.maxEntryBytes);
     this.#batchCloser = new BatchCloser(this, ports.clock);
     this.lags = new Lags(this.batches, ports.clock);
@@ -273,7 +272,9 @@ export class Member implements MemberState {
     this.raft.step(message, now);
     if (message.from === this.raft.leaderId) {
       this.leaderContactMs = now;
-      if (!this.caughtUpOnce) this.#catchUpGoal.observe(message, now);
+      if (message.type === 'append') this.#leaderCommitIndex = message.commit;
+      if (message.type === 'heartbeat' && this.#leaderCommitIndex === Infinity)
+        this.raft.requestAppend();
     }
     const hasReturned =
       message.type === 'heartbeat-reply' && this.#returns.heartbeatAnswered(message.from, now);
@@ -581,10 +582,12 @@ export class Member implements MemberState {
 
   #updateCaughtUp(): void {
     const { raft } = this;
+    // A new leader's commit index is outdated until it has committed an entry of its own term.
     const hasReachedLeader =
       raft.role === 'leader'
         ? raft.ownTermCommitted
-        : this.#catchUpGoal.isReached(raft.commitIndex, this.#tickedMs);
+        : raft.commitIndex >= this.#leaderCommitIndex &&
+          raft.termAt(raft.commitIndex) === raft.term;
     // A new member has caught up once it is a voter, which requires the log up to that config entry.
     const votes = raft.membership.voters.includes(raft.id);
     const goal = Math.max(Math.min(this.#lastIndexAtStart, raft.lastIndex), raft.configIndex);
