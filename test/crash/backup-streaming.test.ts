@@ -117,6 +117,18 @@ test.each(['replica', 'primary'] as const)(
   120_000,
 );
 
+test.each(['replica', 'primary'] as const)(
+  'a backup is complete although the %s stays frozen from the scan on',
+  async (role) => {
+    keepBusy((await dataMember('primary')).ports.client);
+    const { name } = await dataMember(role);
+    onTestFinished(() => void cluster.kill(name, 'SIGCONT'));
+    const { hasInterfered } = await backup(`frozen-${role}`, () => cluster.kill(name, 'SIGSTOP'));
+    expect(hasInterfered).toBe(true);
+  },
+  180_000,
+);
+
 test('a member that finds damage while it loads its snapshot restarts from the older one', async () => {
   const { name, logFile } = await dataMember('replica');
   const admin = cluster.clientOf(name);

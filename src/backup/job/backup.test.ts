@@ -29,6 +29,7 @@ class Member implements SourceClient {
   beforeStatus: () => void = () => undefined;
   /** Whether its snapshots record slot ownership. If not, the slots of its bootstrap record apply. */
   logged = true;
+  term = 1;
   cuts = 0;
   /** Called after each checkpoint, with its number. */
   afterCut: (cut: number) => void = () => undefined;
@@ -46,7 +47,8 @@ class Member implements SourceClient {
     this.beforeStatus();
     const slots = this.slots.map((range) => range.join('-'));
     const record = { slots: this.#given };
-    const known = { role: 'primary', term: 1, memoryBytes: 1000, moves: this.moves, slots, record };
+    const { term, moves } = this;
+    const known = { role: 'primary', term, memoryBytes: 1000, moves, slots, record };
     // The backup job reads no other fields.
     return Promise.resolve(known as unknown as MemberStatus);
   }
@@ -222,4 +224,29 @@ test('the backup fails and names the slot if the snapshots never cover all slots
     code: 'SlotsMove',
     message: expect.stringContaining('slot 8192 is in no part'),
   });
+});
+
+test('a member that hangs does not stop the requests that set the pace of the others', async () => {
+  const member = new Member([[0, 16383]]);
+  const hang = Promise.withResolvers<MemberStatus>();
+  const hung = { ...member.replica, status: () => hang.promise };
+  let polls = 0;
+  member.beforeStatus = () => polls++;
+  const source = new ShardSource({ name: '0001', slots: [], members: [] }, [member, hung]);
+  const found = source.find((await member.checkpoint()).index, false);
+  await expect.poll(() => polls, { timeout: 30_000 }).toBeGreaterThan(3);
+  hang.reject(new NodeClientError('DeadlineExceeded', 'no answer'));
+  expect(await found).toMatchObject({ index: 1, client: member });
+});
+
+test.each([
+  ['has a file that covers the cut', 0, 1],
+  ['lacks one', 1, 2],
+])('a new primary that %s gets only the requests that it needs', async (_, ahead, cuts) => {
+  const member = new Member([[0, 16383]]);
+  const source = new ShardSource({ name: '0001', slots: [], members: [] }, [member]);
+  const index = await source.cut();
+  member.term++;
+  await source.find(index + ahead, false);
+  expect(member.cuts).toBe(cuts);
 });

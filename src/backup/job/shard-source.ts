@@ -136,6 +136,7 @@ export class ShardSource {
    */
   async find(index: number, mayRun: boolean): Promise<SourceFile> {
     let firstMs = Infinity;
+    const stopWatching = this.#watch(index);
     return await this.#retryUntilTimeout(async () => {
       const { holders, hasReplica } = await this.#look(index);
       const best = holders.find(({ file }) => mayRun || !file.isRunning);
@@ -144,28 +145,17 @@ export class ShardSource {
       firstMs = Math.min(firstMs, nowMs);
       const waits = best.rank === PRIMARY_RANK && hasReplica && nowMs - firstMs < PRIMARY_LAST_MS;
       return waits ? null : best.file;
-    });
+    }).finally(stopWatching);
   }
 
-  /**
-   * Like {@link download}. Meanwhile it keeps asking all members for the snapshot, so that the primary computes the
-   * digest soon, a new primary creates a snapshot, and log members postpone their own downloads.
-   */
+  /** Like {@link download}, with a timeout. */
   async *read(file: SourceFile): AsyncIterable<Uint8Array> {
-    const end = new AbortController();
-    const watch = async (): Promise<void> => {
-      for (;;) {
-        await sleep(POLL_INTERVAL_MS, undefined, { signal: end.signal });
-        await this.#look(file.index);
-      }
-    };
-    // The download reports its own errors.
-    watch().catch(() => undefined);
+    const stopWatching = this.#watch(file.index);
     const startedMs = performance.now();
     try {
       yield* download(file, () => this.#checkTimeout(startedMs));
     } finally {
-      end.abort();
+      stopWatching();
     }
   }
 
@@ -173,15 +163,36 @@ export class ShardSource {
     for (const client of this.#clients) client.close();
   }
 
-  /** Polls the members for files that cover `index`, and repeats the checkpoint request after a failover. */
-  async #look(index: number): Promise<{ holders: Holder[]; hasReplica: boolean }> {
-    const seen = await this.#pollMembers();
+  /**
+   * Keeps asking for a snapshot that covers `index`, so that the scans keep their pace, a new primary creates a snapshot,
+   * and log members postpone their own downloads. Each member has its own loop, so one that hangs delays no other.
+   */
+  #watch(index: number): () => void {
+    const end = new AbortController();
+    const watch = async (client: SourceClient): Promise<void> => {
+      for (;;) {
+        await sleep(POLL_INTERVAL_MS, undefined, { signal: end.signal });
+        await this.#look(index, [client]);
+      }
+    };
+    // The caller's own requests report the errors.
+    for (const client of this.#clients) watch(client).catch(() => undefined);
+    return () => end.abort();
+  }
+
+  /** Polls members for files that cover `index`. Repeats the checkpoint request if a new primary has no such file. */
+  async #look(
+    index: number,
+    clients = this.#clients,
+  ): Promise<{ holders: Holder[]; hasReplica: boolean }> {
+    const seen = await this.#pollMembers(clients);
+    const holders = (await Promise.all(seen.map((member) => this.#holderOf(member, index)))).flat();
     const primary = primaryOf(seen);
-    if (primary !== undefined && primary.status.term !== this.#askedTerm)
+    const isNew = primary !== undefined && primary.status.term > this.#askedTerm;
+    if (isNew && !holders.some(({ file }) => file.client === primary.client))
       await this.#requestCheckpoint(primary);
-    const holders = await Promise.all(seen.map((member) => this.#holderOf(member, index)));
     return {
-      holders: holders.flat().sort((one, other) => one.rank - other.rank),
+      holders: holders.sort((one, other) => one.rank - other.rank),
       hasReplica: seen.some(({ status }) => status.role === 'replica'),
     };
   }
@@ -222,9 +233,9 @@ export class ShardSource {
     this.#advancedMs = performance.now();
   }
 
-  async #pollMembers(): Promise<Seen[]> {
+  async #pollMembers(clients = this.#clients): Promise<Seen[]> {
     const seen = await Promise.all(
-      this.#clients.map(async (client) => {
+      clients.map(async (client) => {
         try {
           return [{ client, status: await client.status() }];
         } catch (error) {
