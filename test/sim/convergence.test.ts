@@ -5,6 +5,7 @@
 import { expect, test } from 'vitest';
 import { invariant } from '#base/invariant.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
+import { PEER_FRAME_COMPARE } from '#node/shard/ports.ts';
 import { ask, pass } from './clients/ask.ts';
 import { NO_OBSERVER } from './observer.ts';
 import type { SimMember } from './parts/member.ts';
@@ -96,4 +97,18 @@ test('the members converge if the primary fails at any moment of the repair', ()
     pass(shard, 15_000);
     expect([delayMs, digests(shard).size]).toEqual([delayMs, 1]);
   }
+});
+
+test('a request for a comparison during the slow scan of the primary causes no further snapshot', () => {
+  const { shard, primary, replicas, client } = setUp();
+  const madeCount = () => primary.member?.snapshots.madeCount;
+  shard.ask(primary, (member) => member.checkpoint());
+  shard.world.runUntilDone(() => primary.member?.snapshots.making === true, 1000);
+  ask(shard, client, 'SET', 'k', 'v');
+  expect(primary.member?.snapshots.making).toBe(true);
+  shard.ask(primary, (member) =>
+    member.receive(replicas[0].id, PEER_FRAME_COMPARE, new Uint8Array(0)),
+  );
+  pass(shard, 10_000);
+  expect(madeCount()).toBe(1);
 });

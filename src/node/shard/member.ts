@@ -249,7 +249,8 @@ export class Member implements MemberState {
     if (frameType === PEER_FRAME_SNAPSHOT) this.snapshots.receive(fromMemberId, bytes, now);
     if (frameType === PEER_FRAME_PERMIT)
       this.#checkpoints.permits.receive(fromMemberId, bytes, now);
-    if (frameType === PEER_FRAME_COMPARE) this.checkpoint();
+    // The follower repeats its request if the running snapshot does not serve it.
+    if (frameType === PEER_FRAME_COMPARE && !this.snapshots.making) this.checkpoint();
     if (frameType === PEER_FRAME_SEARCH) this.#clients.receiveSearch(fromMemberId, bytes);
     if (frameType === PEER_FRAME_LAGGING) this.tiering?.replicaLags(fromMemberId, now);
     if (frameType === PEER_FRAME_READERS) {
