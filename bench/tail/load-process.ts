@@ -14,7 +14,8 @@ import { incompressible } from '#bench/servers/incompressible.ts';
 import type { CertificateFiles } from '#bench/servers/peers.ts';
 import type { LoadRequest, Samples, SteadyLoad } from './load.ts';
 
-const CONNECTIONS = 16;
+/** Valkey reads one TLS record of a connection between two syncs, so fewer connections would queue requests. */
+const CONNECTIONS = 50;
 const INTERVAL_MS = 1;
 /** The load uses the keys that stay in the first shard when a second one is added. */
 const KEPT_SLOTS = 8192;
