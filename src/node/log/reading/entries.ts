@@ -101,7 +101,7 @@ function rangeOf(
   const segment = segmentAt(segments, first.ordinal);
   const start = segment.header.cipher === null ? first.recordAt : first.batchAt;
   const spanBytes = last.ordinal === first.ordinal ? last.recordAt - first.recordAt : Infinity;
-  const length = first.recordAt - start + Math.min(spanBytes, maxBytes) + MARGIN_BYTES;
+  const length = first.recordAt - start + Math.ceil(Math.min(spanBytes, maxBytes)) + MARGIN_BYTES;
   return { segment, start, length };
 }
 
