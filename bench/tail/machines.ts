@@ -3,12 +3,11 @@
  * write rates. The primary has the first CPU, and all other processes share the last one. There, the load generator
  * has priority, and a follower that is much busier than the other one gets only the time that is left.
  */
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { CPU_COUNT } from '#bench/measure/cpus.ts';
 import { mainThreadNanoseconds } from '#bench/measure/process-cpu.ts';
-import { invariant } from '#base/invariant.ts';
 
 export interface VolumeType {
   readonly bytesPerSecond: number;
@@ -63,20 +62,18 @@ export function measureSteal(): () => number {
 
 export class Machines {
   readonly #type: VolumeType;
-  readonly #spins: boolean;
   readonly #diskGroup: string;
   readonly #devices: string[] = [];
   readonly #cleanUps: (() => unknown)[] = [];
   /** By PID: the CPU time of a follower at the last check. */
   readonly #followers = new Map<number, number>();
 
-  constructor(type: VolumeType, spins: boolean) {
+  constructor(type: VolumeType) {
     if (process.getuid?.() !== 0 || !existsSync(`${CGROUPS}/cpu/cpu.idle`) || CPU_COUNT < 2)
       throw new Error(
         'this benchmark needs root, two CPUs, and Linux 5.15 or later with cgroup v1',
       );
     this.#type = type;
-    this.#spins = spins;
     process.prependListener('exit', this.close);
     this.#diskGroup = this.#group('blkio');
     this.#group('cpu');
@@ -121,7 +118,6 @@ export class Machines {
     }
     for (const pid of [process.pid, generatorPid]) pin(pid, CPU_COUNT - 1);
     run('chrt', '-f', '-p', 1, generatorPid);
-    if (this.#spins) for (const cpu of [0, CPU_COUNT - 1]) this.#keepAwake(cpu);
   }
 
   place(pid: number, place: Place): void {
@@ -152,21 +148,6 @@ export class Machines {
 
   #setIdle(pid: number, isIdle: boolean): void {
     writeFileSync(join(this.#group('cpu', `/${pid}`), 'cpu.idle'), isIdle ? '1' : '0');
-  }
-
-  /**
-   * Spins on the CPU while nothing else runs. A hypervisor can take milliseconds to wake a virtual CPU that has halted.
-   */
-  #keepAwake(cpu: number): void {
-    const spinner = spawn('setpriv', ['--pdeathsig', 'KILL', 'sh', '-c', 'while :; do :; done'], {
-      stdio: 'ignore',
-    });
-    invariant(spinner.pid !== undefined, 'setpriv is installed');
-    this.#cleanUps.unshift(() => spinner.kill('SIGKILL'));
-    const group = this.#group('cpu', '-idle');
-    writeFileSync(join(group, 'cpu.idle'), '1');
-    writeFileSync(join(group, 'cgroup.procs'), String(spinner.pid));
-    pin(spinner.pid, cpu);
   }
 
   #group(controller: string, suffix = ''): string {

@@ -22,7 +22,6 @@ const HELP = `npm run bench:tail [-- OPTIONS EVENT…]
   --mibps N        write limit of each volume, in MiB per second (default 125)
   --iops N         the same in writes per second (default: none)
   --sector N       sector size of the volumes: 512 or 4096 (default 512)
-  --halt           let idle CPUs halt instead of spinning
   --alone          omit Valkey and the control shard
   --against COMMIT also run that commit's members
   --output FILE    save the results as JSON; needs committed code and an idle machine
@@ -40,7 +39,6 @@ const { values, positionals } = parseArgs({
     mibps: { type: 'string', default: '125' },
     iops: { type: 'string', default: '0' },
     sector: { type: 'string', default: '512' },
-    halt: { type: 'boolean', default: false },
     alone: { type: 'boolean', default: false },
     against: { type: 'string' },
     output: { type: 'string' },
@@ -81,7 +79,7 @@ async function start(
 
 async function measure(name: ServerName, root: string, memberProgram?: string): Promise<Timeline> {
   progress(`tail: starting ${name}`);
-  const machines = new Machines(volume, !values.halt);
+  const machines = new Machines(volume);
   try {
     const subject = await start(name, machines, root, memberProgram);
     const phases = ['steady' as const, ...(name === 'control' ? [] : events)];
