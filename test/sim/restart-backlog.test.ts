@@ -66,9 +66,9 @@ test.each(['log', 'data'])('a restarted %s member of an idle shard becomes ready
   const primary = shard.ready();
   const node = shard.members.filter((one) => one !== primary && one.kind === kind)[0];
   shard.world.runUntil(shard.world.nowMs + 2000);
-  const { term } = primary.member.raft;
+  const term = primary.member?.raft.term;
   shard.crash(node);
   shard.start(node);
   expect(shard.world.runUntilDone(() => node.member?.caughtUpOnce === true, 2000)).toBe(true);
-  expect(primary.member.raft.term).toBe(term);
+  expect(primary.member?.raft.term).toBe(term);
 });

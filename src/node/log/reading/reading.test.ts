@@ -116,8 +116,9 @@ describe.each(AVAILABLE_PATHS)('with %s files', (path) => {
   test('a limit with a fraction is not taken for a damaged file', async () => {
     const directory = newDirectory();
     const { log, persist } = open(directory, filesOf(path, directory));
-    await persist([entry(1), entry(2), entry(3)]);
-    expect(await log.readRetained(1, 4, 0.5)).toEqual([entry(1)]);
+    const entries = [entry(1), entry(2), entry(3)];
+    await persist(entries);
+    expect(await log.readRetained(1, 4, 0.5)).toEqual([entries[0]]);
   });
 
   test('a read that a truncation overtakes returns the new entries', async () => {
