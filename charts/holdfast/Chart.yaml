@@ -2,8 +2,8 @@ apiVersion: v2
 name: holdfast
 description: The Kubernetes operator for Holdfast, a durable, Redis-compatible in-memory database
 type: application
-version: 0.2.0
-appVersion: 0.2.0
+version: 0.3.0
+appVersion: 0.3.0
 kubeVersion: ">=1.31.0-0"
 keywords: [redis, valkey, memorydb, database, operator]
 annotations:
