@@ -164,8 +164,9 @@ export class ShardSource {
   }
 
   /**
-   * Keeps asking for a snapshot that covers `index`, so that the scans keep their pace, a new primary creates a snapshot,
-   * and log members postpone their own downloads. Each member has its own loop, so one that hangs delays no other.
+   * Keeps asking for a snapshot that covers `index`, so that the scans keep their pace, a new primary creates a
+   * snapshot, and log members postpone their own downloads. Each member has its own loop, so one that hangs delays no
+   * other.
    */
   #watch(index: number): () => void {
     const end = new AbortController();

@@ -65,7 +65,8 @@ export interface Append extends Envelope {
 
 /**
  * The reply to an {@link Append}. An acceptance is sent only after the entries are durable. A rejection is also sent
- * for a {@link Heartbeat} that names an entry that the follower lacks (rule R10 in ./SPEC.md), and to request an append.
+ * for a {@link Heartbeat} that names an entry that the follower lacks (rule R10 in ./SPEC.md), and to request an
+ * append.
  */
 export interface AppendReply extends Envelope {
   readonly type: 'append-reply';
