@@ -1,8 +1,8 @@
 /**
  * `npm run sim -- --seeds N [--seed FIRST] [--jobs K] [--moves] [--trace] [--messages]`: runs simulator seeds, prints a
  * summary, and exits with status 1 if a seed failed. `--trace` prints every event of a seed. `--moves` simulates slot
- * migrations between several shards, and `--search` does so with search clients. `--tiered` gives every seed data
- * tiering.
+ * migrations between several shards, and `--search` and `--capture` do so with search clients or a change capture.
+ * `--tiered` gives every seed data tiering.
  */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
@@ -21,6 +21,7 @@ const { values } = parseArgs({
     jobs: { type: 'string', default: String(availableParallelism()) },
     moves: { type: 'boolean', default: false },
     search: { type: 'boolean', default: false },
+    capture: { type: 'boolean', default: false },
     tiered: { type: 'boolean', default: false },
     following: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
@@ -29,7 +30,8 @@ const { values } = parseArgs({
 });
 
 const workload =
-  (['search', 'moves', 'following', 'tiered'] as const).find((name) => values[name]) ?? 'shard';
+  (['search', 'capture', 'moves', 'following', 'tiered'] as const).find((name) => values[name]) ??
+  'shard';
 const [seeds, first, jobs] = [values.seeds, values.seed, values.jobs].map(Number);
 for (const number of [seeds, first, jobs]) {
   if (!Number.isInteger(number) || number < 0) throw new Error('seeds, seed and jobs are numbers');
@@ -41,7 +43,7 @@ else await many();
 function traceSeed(seed: number): RunResult {
   const print = (line: string): void => console.log(line);
   if (workload === 'following') return runFollowingSeed(seed, print);
-  if (workload === 'moves' || workload === 'search') return runMigrationSeed(seed, print, workload);
+  if (workload !== 'shard' && workload !== 'tiered') return runMigrationSeed(seed, print, workload);
   return runSeed(seed, values.messages ? 'messages' : 'events', print, workload === 'tiered');
 }
 

@@ -2,6 +2,7 @@
  * Mutants (planted bugs): source text changes that the simulator must catch within {@link MAX_SEEDS} seeds. A patch
  * whose text is no longer found throws an error. Rewrite that mutant for the current code.
  */
+import { CAPTURE_MUTANTS } from './capture/mutants.ts';
 import { FOLLOWING_MUTANTS } from './following/mutants.ts';
 import { MIGRATION_MUTANTS } from './migration-mutants.ts';
 import { SEARCH_MUTANTS } from './search-mutants.ts';
@@ -452,4 +453,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...SEARCH_MUTANTS,
   ...TIER_MUTANTS,
   ...FOLLOWING_MUTANTS,
+  ...CAPTURE_MUTANTS,
 ];

@@ -13,10 +13,10 @@ export interface SeedRange {
 }
 
 /**
- * One shard (run.ts), the same with data tiering in every seed, slot migrations with key commands or searches
- * (migration/run.ts), or a following shard.
+ * One shard (run.ts), the same with data tiering in every seed, slot migrations with key commands, searches or
+ * a change capture (migration/run.ts), or a following shard.
  */
-export type Workload = 'shard' | 'tiered' | 'moves' | 'search' | 'following';
+export type Workload = 'shard' | 'tiered' | 'moves' | 'search' | 'capture' | 'following';
 
 export interface WorkerData {
   /** The name of a mutant, '' for none. */

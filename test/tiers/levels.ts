@@ -152,6 +152,7 @@ export function fullRun(seed: number): Level {
           npmRun('sim', '--seed', seed + 1000, '--seeds', 200),
           npmRun('sim', '--seed', seed, '--seeds', 40, '--moves'),
           npmRun('sim', '--seed', seed, '--seeds', 20, '--search'),
+          npmRun('sim', '--seed', seed, '--seeds', 40, '--capture'),
           npmRun('sim', '--seed', seed, '--seeds', 20, '--following'),
           npmRun('fuzz', '--seed', seed + 1000, '--commands', 500_000),
         ],

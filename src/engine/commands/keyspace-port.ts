@@ -44,7 +44,14 @@ type Changes =
   | 'setExpiry'
   | 'setString';
 type ValueTypes = 'apiOf' | 'hashes' | 'lists' | 'sets' | 'sortedSets' | 'streamGroups' | 'streams';
-type Parts = 'events' | 'indexCatalog' | 'libraries' | 'random' | 'scratch' | 'statistics';
+type Parts =
+  | 'captures'
+  | 'events'
+  | 'indexCatalog'
+  | 'libraries'
+  | 'random'
+  | 'scratch'
+  | 'statistics';
 type State =
   | 'expiryCutoffMs'
   | 'hasCompactEffects'

@@ -27,7 +27,7 @@ export interface MemoryGateHost {
   readonly keyspace: Pick<
     Keyspace,
     'effects' | 'heldBytes' | 'hotBytes' | 'memoryBytes' | 'strandedBytes' | 'unusedBytes'
-  >;
+  > & { readonly captures: { readonly unusedBytes: number } };
   readonly limits: {
     readonly replyBytes: number;
     readonly writeBytes: number;
@@ -48,9 +48,9 @@ export class MemoryGate {
   /** The limit on keys and values, for client writes, eviction and slot imports alike. It may be infinite. */
   get dataLimitBytes(): number {
     const { clientMemory, keyspace, settings } = this.#host;
-    return (
-      (settings.maxmemoryBytes || Infinity) - clientMemory.borrowedBytes - keyspace.strandedBytes
-    );
+    const heldBytes =
+      clientMemory.borrowedBytes + keyspace.strandedBytes + keyspace.captures.unusedBytes;
+    return (settings.maxmemoryBytes || Infinity) - heldBytes;
   }
 
   /** The limit on the keys and values in memory; 0 for none. */

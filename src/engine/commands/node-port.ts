@@ -1,5 +1,6 @@
 /** The interface through which commands access the member that runs them. `#node/shard` implements it. */
 import type { SlotRange } from '#base/slot.ts';
+import type { CaptureStatus } from '#protocol/capture/status.ts';
 import type { AclLog } from '#protocol/acl/log.ts';
 import type { UserTable } from '#protocol/acl/users.ts';
 import type { Subscriber, Subscriptions } from '#engine/pubsub/subscriptions.ts';
@@ -105,6 +106,7 @@ export interface NodePort {
   readonly scripts: ScriptsPort;
   readonly functions: FunctionsPort;
   readonly search: SearchService;
+  captureStatus(): readonly CaptureStatus[];
   readonly role: 'master' | 'replica';
   /** Returns true if `command` reports the primary's role to this client, even on a replica. */
   reportsPrimary?(command: string, session: SessionPort): boolean;

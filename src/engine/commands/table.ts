@@ -28,6 +28,7 @@ import { del, unlink } from './generic/del.ts';
 import { dump } from './generic/dump.ts';
 import { exists } from './generic/exists.ts';
 import { expire, expireat, pexpire, pexpireat } from './generic/expire.ts';
+import { capture } from './capture/capture.ts';
 import { flushall, flushdb } from './generic/flush.ts';
 import { keys } from './generic/keys.ts';
 import { move } from './generic/move.ts';
@@ -294,6 +295,7 @@ export const COMMANDS: readonly CommandSpec[] = [
   dbsize,
   flushall,
   flushdb,
+  capture,
   object,
   sort,
   sortRo,

@@ -3,6 +3,15 @@
  * ignored, because the operator may be newer than the member.
  */
 import * as v from 'valibot';
+import {
+  CAPTURE_NAME,
+  CHANGE_OPS,
+  MAX_CAPTURES,
+  MAX_GROUPS,
+  MAX_PARTITIONS,
+  MAX_PREFIXES,
+  MAX_UNIT_VALUE_BYTES,
+} from '#base/capture/limits.ts';
 import { SLOT_COUNT, type SlotRange } from '#base/slot.ts';
 import { MAX_PAGE_BYTES } from '#storage/feed/page.ts';
 import { MAX_STATE_BYTES, STREAM_NAME } from '#storage/following/state.ts';
@@ -188,6 +197,18 @@ const tokenKey = mapped(
 
 const parameterValues = list(text(/^/, 'a string', MAX_PARAMETER_LENGTH), MAX_PARAMETERS);
 
+const capture = object({
+  name: text(CAPTURE_NAME, 'a capture name'),
+  prefixes: list(text(/^/, 'a string', MAX_PARAMETER_LENGTH), MAX_PREFIXES),
+  ops: list(word(...CHANGE_OPS), CHANGE_OPS.length),
+  values: word('None', 'New', 'Old', 'Both'),
+  groups: list(line, MAX_GROUPS),
+  partitions: whole(1, MAX_PARTITIONS),
+  maxBytes: whole(1),
+  maxValueBytes: whole(0, MAX_UNIT_VALUE_BYTES),
+  whenFull: word('Gap', 'Refuse'),
+});
+
 export const settingsBody = parser(
   object({
     revision: whole(1),
@@ -206,6 +227,12 @@ export const settingsBody = parser(
         clusterName: host,
         keys: list(tokenKey, MAX_TOKEN_KEYS),
       }),
+    ),
+    captures: v.exactOptional(
+      v.pipe(
+        list(capture, MAX_CAPTURES),
+        v.check((all) => isDistinct(all.map((one) => one.name)), 'must have different names'),
+      ),
     ),
   }),
 );

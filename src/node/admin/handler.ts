@@ -24,6 +24,8 @@ import type { DemoteRequest, PromoteRequest, StopRequest } from '#storage/follow
 
 type Occasional =
   | 'hasTokenTrust'
+  | 'captures'
+  | 'isAsync'
   | 'hasFeed'
   | 'neededKeys'
   | 'addressUnit'

@@ -153,6 +153,8 @@ export class MemberAdmin implements AdminHandler {
       slots: (member?.ownership.spans ?? []).map(([first, last]) => `${first}-${last}`),
       settingsRevision: member?.settings?.revision ?? 0,
       hasTokenTrust: member?.settings?.tokenTrust !== undefined,
+      captures: member?.captures.status() ?? [],
+      isAsync: member?.host.waitsForCommit === false,
       hasFeed: true,
       addressUnit: PROCESS_UNIT,
       following: { epoch, isFollowing },
@@ -347,9 +349,11 @@ export class MemberAdmin implements AdminHandler {
         revision: applied.revision,
       });
     }
-    // A primary without token login has stored this revision without its token fields.
-    const addsTrust = settings.tokenTrust !== undefined && applied?.tokenTrust === undefined;
-    if (settings.revision === applied?.revision && !addsTrust) {
+    // An older primary has stored this revision without the fields that it does not know.
+    const addsFields = (['tokenTrust', 'captures'] as const).some(
+      (field) => settings[field] !== undefined && applied?.[field] === undefined,
+    );
+    if (settings.revision === applied?.revision && !addsFields) {
       return { ok: { revision: settings.revision, index: member.applier.appliedIndex } };
     }
     const index = await member.propose(settings);

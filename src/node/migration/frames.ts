@@ -57,6 +57,8 @@ export interface Prepare extends Named {
   readonly shardTimeMs: number;
   /** The source's catalog of search indexes. Members below format level 6 omit and ignore this field. */
   readonly indexCatalog: Uint8Array;
+  /** Identifies the source's change captures. Members below format level 8 omit and ignore this field. */
+  readonly captures: string;
 }
 
 export interface DecisionFrame extends Named {
@@ -138,6 +140,7 @@ export function encodeFrame(frame: MigrationFrame): Uint8Array {
       writer.string(frame.digest);
       writer.float64(frame.shardTimeMs);
       writer.block(frame.indexCatalog);
+      writer.string(frame.captures);
       break;
     case 'decision':
       writer.uint8(frame.released ? 1 : 0);
@@ -193,6 +196,7 @@ export function decodeFrame(bytes: Uint8Array): MigrationFrame | null {
         digest: reader.string(),
         shardTimeMs: reader.float64(),
         indexCatalog: reader.left > 0 ? reader.block() : new Uint8Array(0),
+        captures: reader.left > 0 ? reader.string() : '',
       };
     case 'decision':
       return { type, ...name, released: reader.uint8() === 1 };

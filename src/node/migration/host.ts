@@ -75,6 +75,8 @@ export interface MigrationHost {
   committedCatalog(): Uint8Array | null;
   /** The format level that the target needs for the catalog; 0 if every target can read it or ignores it. */
   readonly catalogLevel: number;
+  /** Identifies the shard's change captures; '' if it has none, or cannot run them yet. */
+  readonly captureSignature: string;
   /** Installs the catalog if it is newer than this shard's. */
   takeCatalog(catalog: Uint8Array): void;
   /** Sends a frame to the primary of `shard`. Returns false if no primary is known. */

@@ -22,6 +22,7 @@
  */
 import { ByteWriter } from '#base/bytes.ts';
 import { unreachable } from '#base/invariant.ts';
+import { CAPTURE_LEVEL } from '#protocol/capture/definition.ts';
 import { DigestRound } from './digest-round.ts';
 import { encodeMigrationEntry, type Span } from '#protocol/slots/entries.ts';
 import type { MigrationFrame } from './frames.ts';
@@ -271,12 +272,14 @@ export class SlotExport {
     return load.subarray(0, piece.length);
   }
 
-  /** A target that cannot parse the catalog would have no search indexes. */
+  /** An older target would have no search indexes, or would omit events. */
   #abortsForOlderTarget(): boolean {
     const level = this.#targetFormatLevel;
-    const lacksKeys = (this.#copy?.formatLevel ?? 0) > level;
-    if (!lacksKeys && this.#host.catalogLevel <= level) return false;
-    const content = lacksKeys ? 'these keys' : 'the search indexes';
+    let content = '';
+    if (this.#host.captureSignature !== '' && CAPTURE_LEVEL > level) content = 'change events';
+    if (this.#host.catalogLevel > level) content = 'the search indexes';
+    if ((this.#copy?.formatLevel ?? 0) > level) content = 'these keys';
+    if (content === '') return false;
     this.#abort(
       `shard ${this.slice.to} has members of an older version, which cannot store ${content}`,
     );
@@ -358,6 +361,7 @@ export class SlotExport {
       digest: keys.digestOf(first, last),
       shardTimeMs,
       indexCatalog,
+      captures: this.#host.captureSignature,
     });
   }
 

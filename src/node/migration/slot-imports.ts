@@ -233,6 +233,10 @@ export class SlotImports {
       this.#refuse(from, number, 'the imported keys do not match the keys on the source shard');
       return;
     }
+    if (frame.captures !== '' && frame.captures !== this.#host.captureSignature) {
+      this.#refuse(from, number, 'the two shards do not have the same change captures yet');
+      return;
+    }
     const { shardTimeMs } = frame;
     this.#host.takeCatalog(frame.indexCatalog);
     progress.index = this.#propose({ op: 'prepared', from, number, shardTimeMs });

@@ -52,11 +52,13 @@ export class ExecutionUnit {
   /** Begins a unit. Only commands that touch the keyspace need one. */
   begin(entry: CommandEntry): void {
     this.readsWhole = entry.readsWhole;
-    this.#effectsBefore = this.#keyspace.effects.length;
     this.#timeMicros = null;
     if (this.timeIsOld) this.#host.refreshTime();
     this.timeIsOld = false;
     this.#host.beginUnit();
+    const { captures, effects } = this.#keyspace;
+    this.#effectsBefore = effects.length;
+    if (captures.isInUse) captures.isInUnit = true;
     if (entry.needsSavepoint) this.#savepoint.set();
   }
 
@@ -82,6 +84,8 @@ export class ExecutionUnit {
       if (output.writer.overflowed) this.rollBack();
       this.#savepoint.forget();
     }
+    const { captures } = this.#keyspace;
+    if (captures.isInUse && entry.touchesKeyspace) captures.flush(true);
     const awaited = entry.touchesKeyspace
       ? this.#awaitedBatch(session)
       : this.#ownWrites(session, entry);

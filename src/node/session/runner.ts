@@ -23,6 +23,7 @@ import { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import { LoadRefusedError, type Tier } from '#storage/keyspace/tier/tier.ts';
+import { admitCapturedKeys } from './admission/captured-keys.ts';
 import { ColdKeys } from './admission/cold-keys.ts';
 import { Waker, type WakerHost } from './blocking/waker.ts';
 import { admitKeys, errorCode } from './checks.ts';
@@ -457,12 +458,11 @@ export class Runner implements CommandContext {
    * Calls the command's function with the stored key names of the connection's database, and lets it touch only the
    * keys that admission checked.
    */
-  #runOnKeys(
-    { database }: Session,
-    entry: CommandEntry,
-    run: (context: CommandContext) => void,
-  ): void {
+  #runOnKeys(session: Session, entry: CommandEntry, run: (context: CommandContext) => void): void {
     const { keyspace, reply, args: given } = this;
+    if (keyspace.captures.isInUse && !admitCapturedKeys(keyspace, session, entry, given, reply))
+      return;
+    const { database } = session;
     const from = reply.length;
     const isRenamed = entry.looksUpKeys && (database !== 0 || keyspace.databaseMap.isStored);
     if (isRenamed) {

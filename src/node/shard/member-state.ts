@@ -5,6 +5,7 @@
 import type { UserTable } from '#protocol/acl/users.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { Ledger } from '#protocol/slots/ledger.ts';
+import type { CaptureStatus } from '#protocol/capture/status.ts';
 import type { Migrations } from '#node/migration/migrations.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import type { VectorStore } from '#engine/vectors/store.ts';
@@ -24,6 +25,12 @@ export interface MemberState {
   readonly vectors: VectorStore;
   readonly snapshots: Snapshots;
   readonly gate: WriteGate;
+  readonly captures: {
+    readonly signature: string;
+    betweenUnits(): void;
+    dueInMs(nowMs: number): number;
+    status(): readonly CaptureStatus[];
+  };
   readonly ownership: Ownership;
   readonly users: UserTable;
   readonly settings: Settings | null;

@@ -19,6 +19,8 @@ import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { MembershipChange, MembershipRefusal } from '#node/raft/membership.ts';
 import { Raft, type Recovered } from '#node/raft/raft.ts';
 import { VectorStore } from '#engine/vectors/store.ts';
+import { withCaptureOrigins } from './capture/origins.ts';
+import { CaptureService } from './capture/service.ts';
 import type { ClientSide } from './clients/client-side.ts';
 import { ServingHost } from './clients/serving.ts';
 import { type RefusedUser, usersOf } from './clients/users.ts';
@@ -32,6 +34,7 @@ import { ReturnWatch } from './info/presence.ts';
 import type { MemberState } from './member-state.ts';
 import type { MemberOptions, MemberPorts, ServingState } from './options.ts';
 import {
+  PEER_FRAME_CAPTURE,
   PEER_FRAME_COMPARE,
   PEER_FRAME_LAGGING,
   PEER_FRAME_MESSAGE,
@@ -81,6 +84,7 @@ export class Member implements MemberState {
   readonly host: ServingHost;
   readonly gate: WriteGate;
   readonly followingRequests: FollowingRequests;
+  readonly captures: CaptureService;
   readonly role: Role;
   readonly lags: Lags;
   readonly slotMigration: SlotMigration;
@@ -187,6 +191,7 @@ export class Member implements MemberState {
     this.#clients = this.host;
     this.gate = this.host.gate;
     this.followingRequests = new FollowingRequests(this, this.host, () => ports.wake());
+    this.captures = new CaptureService(this, options, ports);
   }
 
   /**
@@ -252,6 +257,7 @@ export class Member implements MemberState {
     // The follower repeats its request if the running snapshot does not serve it.
     if (frameType === PEER_FRAME_COMPARE && !this.snapshots.making) this.checkpoint();
     if (frameType === PEER_FRAME_SEARCH) this.#clients.receiveSearch(fromMemberId, bytes);
+    if (frameType === PEER_FRAME_CAPTURE) this.captures.receive(fromMemberId, bytes);
     if (frameType === PEER_FRAME_LAGGING) this.tiering?.replicaLags(fromMemberId, now);
     if (frameType === PEER_FRAME_READERS) {
       this.raft.readersAt(fromMemberId, now + READERS_MS);
@@ -310,6 +316,7 @@ export class Member implements MemberState {
     this.#batchCloser.closeIfDue();
     this.#advance();
     this.slotMigration.run();
+    this.captures.run();
     this.#batchCloser.closeIfDue();
     this.#drainRaft();
     this.#clients.turnEnded();
@@ -325,6 +332,7 @@ export class Member implements MemberState {
   react(): void {
     this.#advance();
     this.slotMigration.run();
+    this.captures.run();
     const notified = this.raft.sendCommitToReaders();
     this.#drainRaft();
     // Notify replicas before replies are sent, so that a client that gets its reply finds its write on a replica.
@@ -341,6 +349,7 @@ export class Member implements MemberState {
     if (!this.caughtUpOnce) this.#updateCaughtUp();
     if (this.raft.role !== 'leader') this.#proposals.abandon();
     this.role.update();
+    this.captures.refresh();
     this.followingRequests.poll();
   }
 
@@ -605,7 +614,7 @@ export class Member implements MemberState {
 
   #applySettings(settings: Settings): void {
     if (this.settings !== null && settings.revision < this.settings.revision) return;
-    this.settings = settings;
+    this.settings = withCaptureOrigins(settings, this.settings, this.host.following.mode);
     const { catalog } = this.#options.commands;
     const { table, refused } = usersOf(settings.revision, settings.users, catalog);
     for (const { message } of refused) this.#ports.events.userRefused(message);

@@ -176,6 +176,8 @@ export const PEER_FRAME_SEARCH = 10;
 export const PEER_FRAME_LAGGING = 11;
 /** A request for a permit for bulk work, or its answer (snapshots/bulk-permits.ts). Older versions ignore it. */
 export const PEER_FRAME_PERMIT = 12;
+/** A change capture frame between two primaries (capture/frames.ts). Older versions ignore it. */
+export const PEER_FRAME_CAPTURE = 13;
 
 /** Links to other members; best effort, as Raft assumes: frames may be lost, never changed. */
 export interface Peers {

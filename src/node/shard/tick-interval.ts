@@ -15,6 +15,7 @@ interface TickingMember
   extends Pick<
     MemberState,
     | 'applier'
+    | 'captures'
     | 'expiresInMs'
     | 'gate'
     | 'leaderContactMs'
@@ -163,6 +164,7 @@ function timerDelayMs(member: TickingMember, nowMs: number): number {
     snapshots.fetching ||
     slotMigration.migrations.active ||
     slotMigration.ledger.coming.size > 0;
-  if (isBusy) return 0;
-  return Math.max(1, Math.min(host.blocked.dueMs - nowMs, member.expiresInMs(nowMs)));
+  const captureMs = member.captures.dueInMs(nowMs);
+  if (isBusy || captureMs === 0) return 0;
+  return Math.max(1, Math.min(host.blocked.dueMs - nowMs, member.expiresInMs(nowMs), captureMs));
 }

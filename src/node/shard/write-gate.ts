@@ -83,6 +83,8 @@ const WAITS_FOR = {
   followingState: UNIT,
   /** The changes from a followed database. */
   replication: [...UNIT, 'overloaded', 'backlog', 'clientPause'],
+  /** The relay and the control events of change captures. */
+  capture: [...UNIT, 'following', 'clientPause', 'diskFull'],
   migration: ['locked'],
   idleEntry: ['diskFull'],
 } as const satisfies Record<string, readonly Blocker[]>;

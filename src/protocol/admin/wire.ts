@@ -2,6 +2,8 @@
  * Request and response types of a member's admin API (mTLS, port 9443, JSON). The operator must work with the members
  * of the previous release, so a new field is optional here, and both sides ignore unknown fields.
  */
+import type { CaptureDefinition } from '#protocol/capture/definition.ts';
+import type { CaptureStatus } from '#protocol/capture/status.ts';
 import type { SlotRange } from '#base/slot.ts';
 import type { TokenTrust } from '#protocol/acl/login.ts';
 
@@ -58,6 +60,10 @@ export interface MemberStatus {
   readonly settingsRevision: number;
   /** The applied settings have `tokenTrust`. A member without token login omits this field and drops `tokenTrust`. */
   readonly hasTokenTrust?: boolean;
+  /** The change captures in the applied settings. Absent if the member's version has none. */
+  readonly captures?: readonly CaptureStatus[];
+  /** The member runs with `durability: async`, and therefore captures no changes. Earlier versions omit this field. */
+  readonly isAsync?: boolean;
   /** The member serves the change feed. Earlier versions omit this field. */
   readonly hasFeed?: boolean;
   /** In bytes. Earlier versions omit this field, and hold at most 27 GiB. */
@@ -236,6 +242,8 @@ export interface Settings {
   readonly parameters: Readonly<Record<string, string>>;
   /** Absent if no user has token login. */
   readonly tokenTrust?: TokenTrust;
+  /** Absent if the cluster has no change capture. Members below format level 8 drop it. */
+  readonly captures?: readonly CaptureDefinition[];
 }
 
 export interface SettingsResult {

@@ -47,7 +47,7 @@ const PRINTABLE_ASCII = /^[ -~]*$/;
 const scratch = new Uint8Array(64);
 
 /** Redis has the same parameters, but no memory budget. */
-type Limit = 'budget' | 'parameter';
+type Limit = 'budget' | 'capture' | 'parameter';
 
 export class ReplyWriter {
   bytes = new Uint8Array(INITIAL_BYTES);
@@ -161,7 +161,7 @@ export class ReplyWriter {
 
   /** The command has failed on a limit that Redis does not have, so its script or transaction must be rolled back. */
   get exceedsBudget(): boolean {
-    return this.overflowed || this.exceededLimit === 'budget';
+    return this.overflowed || (this.exceededLimit !== null && this.exceededLimit !== 'parameter');
   }
 
   /** An error that a member with higher limits would not return. A following shard retries such a command. */

@@ -14,6 +14,7 @@
 import { ByteReader, ByteWriter, text, utf8 } from '#base/bytes.ts';
 import type { TokenTrust } from '#protocol/acl/login.ts';
 import type { UserDefinition } from '#protocol/acl/users.ts';
+import type { CaptureDefinition, CaptureOrigin } from '#protocol/capture/definition.ts';
 import { type AssignedRange, decodeSlots, encodeSlots } from '#protocol/slots/descriptor.ts';
 
 export const KIND_EFFECTS = 2;
@@ -36,8 +37,11 @@ export const KIND_LEVEL_5 = 0x50;
 export const KIND_LEVEL_6 = 0x60;
 /** Announces format level 7. */
 export const KIND_LEVEL_7 = 0x70;
+/** Announces format level 8. */
+export const KIND_LEVEL_8 = 0x80;
 /** The kinds that announce a format level. Newest first, because each level includes the lower ones. */
 export const LEVEL_KINDS = [
+  KIND_LEVEL_8,
   KIND_LEVEL_7,
   KIND_LEVEL_6,
   KIND_LEVEL_5,
@@ -124,6 +128,9 @@ export interface Settings {
   readonly users: readonly UserDefinition[];
   readonly parameters: Readonly<Record<string, string>>;
   readonly tokenTrust?: TokenTrust;
+  readonly captures?: readonly CaptureDefinition[];
+  /** By capture. Members add it when they apply the entry, and keep it in their snapshots. */
+  readonly captureOrigins?: Readonly<Record<string, CaptureOrigin>>;
 }
 
 export function encodeSettings(settings: Settings): Uint8Array {

@@ -24,6 +24,8 @@ export const DATABASE_MAP_TABLE = SLOT_COUNT;
 const MARK = [0xff, 0x9d, 0x3b, 0xe6, 0x41, 0xc8, 0x72] as const;
 const MARK_TEXT = String.fromCharCode(...MARK);
 const FIRST_BYTE = MARK[0];
+/** The first four bytes of a prefixed name, as a signed little-endian word. */
+export const MARK_WORD = MARK[0] | (MARK[1] << 8) | (MARK[2] << 16) | (MARK[3] << 24);
 const PHYSICAL_DB_AT = MARK.length;
 /** Length of the prefix before the client's key name. */
 export const PREFIX_LENGTH = PHYSICAL_DB_AT + 1;

@@ -17,6 +17,7 @@ import { ByteWriter, fromLatin1, latin1, scratchLatin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
 import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import { Captures } from './capture/captures.ts';
 import { DatabaseMap } from './database-map.ts';
 import { DATABASE_COUNT, clientNameStart } from './databases.ts';
 import { EFFECT } from './effects/effects.ts';
@@ -43,6 +44,7 @@ import { copy, rename } from './renaming.ts';
 import type { RdbForm } from './types/declaration.ts';
 import { DECLARATIONS } from './types/declarations.ts';
 import type { ElementVisitor } from './types/element-visitor.ts';
+import { jsonType } from './types/json/declaration.ts';
 import type { WatchToken } from './watches.ts';
 
 export type { EncodingLimits } from './encodings.ts';
@@ -82,6 +84,7 @@ export class Keyspace extends KeyspaceCore {
   /** Maps logical to physical databases. Methods of this class take the physical database. */
   readonly databaseMap: DatabaseMap;
   readonly indexSource: IndexSource;
+  readonly captures: Captures;
 
   /** A buffer for bytes that were read from the arena and are passed to a change. */
   readonly scratch = new ByteWriter(1024);
@@ -97,6 +100,17 @@ export class Keyspace extends KeyspaceCore {
     this.#keyScan = new KeyScan(this.store);
     this.databaseMap = new DatabaseMap(this.store, this.strings);
     this.indexSource = new IndexSource(this.store, this.databaseMap, hashSeed);
+    const { store, strings, lists, streams, streamGroups: groups, databaseMap } = this;
+    const documents = this.apiOf(jsonType);
+    this.captures = new Captures({
+      store,
+      strings,
+      lists,
+      streams,
+      groups,
+      documents,
+      databaseMap,
+    });
   }
 
   // Lookups
@@ -312,11 +326,11 @@ export class Keyspace extends KeyspaceCore {
   /** Returns a copy of a random unexpired key of a database, or null if none is found. */
   randomKey(physicalDb: number): Uint8Array | null {
     // If expired keys are not deleted, give up after as many attempts as Redis does.
-    for (let attempt = 0; attempt < 100 || this.#deletesExpired; attempt++) {
+    for (let attempts = 100; attempts > 0; ) {
       const record = this.#keyScan.random(physicalDb, this.random);
       if (record === 0) return null;
       if (!this.#isExpired(record)) return this.#keyScan.clientNameOf(record);
-      this.#expireAt(record, this.#keyScan.slots[0]);
+      if (!this.#expireAt(record, this.#keyScan.slots[0])) attempts--;
     }
     return null;
   }
@@ -463,12 +477,14 @@ export class Keyspace extends KeyspaceCore {
     let deleted = 0;
     while (deleted < maxKeys && store.goToDue(this.nowMs)) {
       if (store.record === 0) continue;
+      if (!this.#mayExpire(store.record)) break;
       if (this.#isExpired(store.record)) {
         this.#expireLocated();
         deleted++;
       } else {
         deleted += FIELD_SCAN_COST + this.#expireFields();
       }
+      store.captures?.flushOutsideUnit();
     }
     return deleted;
   }
@@ -561,7 +577,7 @@ export class Keyspace extends KeyspaceCore {
     this.found = record;
     if (record === 0 || !this.#isExpired(record)) return record;
     this.found = 0;
-    if (this.#deletesExpired) this.#expireLocated();
+    if (this.#deletesExpired && this.#mayExpire(record)) this.#expireLocated();
     return 0;
   }
 
@@ -569,16 +585,21 @@ export class Keyspace extends KeyspaceCore {
     return this.role === 'primary' && !this.keepsExpired;
   }
 
+  #mayExpire(record: number): boolean {
+    return this.store.captures?.mayExpire(record) ?? true;
+  }
+
   #isExpired(record: number): boolean {
     const expiresAtMs = this.store.expiryOf(record);
     return expiresAtMs !== 0 && expiresAtMs < this.expiryCutoffMs;
   }
 
-  /** Handles an expired record that a scan found: a primary deletes it, and a replica leaves it. */
-  #expireAt(record: number, slot: number): void {
-    if (!this.#deletesExpired) return;
+  /** Deletes an expired record that a scan found. Returns false if it must stay, as on a replica. */
+  #expireAt(record: number, slot: number): boolean {
+    if (!this.#deletesExpired || !this.#mayExpire(record)) return false;
     this.store.goTo(record, slot);
     this.#expireLocated();
+    return true;
   }
 
   #expireLocated(): void {

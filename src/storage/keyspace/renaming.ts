@@ -14,6 +14,7 @@ type RenamingStore = Pick<
   | 'admitted'
   | 'arena'
   | 'beforeChange'
+  | 'beforeRemoval'
   | 'changedKey'
   | 'lazyFree'
   | 'encoding'
@@ -48,6 +49,7 @@ export function rename(
   if (store.locateKey(to, toStart, toEnd) !== 0) store.removeLocated();
   const old = store.locate(from, fromStart, fromEnd);
   invariant(old !== 0, 'the key to rename exists');
+  store.beforeRemoval('del');
   store.beforeChange();
   const { encoding, keeping } = store;
   const expiresAtMs = store.expiryOf(old);

@@ -14,10 +14,12 @@ import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
 import { copyBytes, sameBytes, viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
+import type { ChangeOp } from '#base/capture/limits.ts';
 import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
 import type { Arena } from '#storage/data/arena.ts';
 import { Table } from '#storage/data/table.ts';
 import { AdmittedKeys } from './admitted-keys.ts';
+import { MARK_WORD } from './databases.ts';
 import { Digest } from './digest/digest.ts';
 import { Conflicts } from './effects/conflicts.ts';
 import { EFFECT, EffectWriter } from './effects/effects.ts';
@@ -70,6 +72,22 @@ import type { Watches } from './watches.ts';
 const MAX_CACHED_KEY_BYTES = 64;
 const NONE = new Uint8Array(0);
 
+/** The first four bytes of `__changes__:`. */
+const CAPTURE_WORD = 0x68635f5f;
+
+/** The calls that change capture needs while keys change (capture/captures.ts). */
+export interface CaptureHooks {
+  /** The key located last is about to be removed. Its value may be loaded. */
+  beforeRemoval(op: ChangeOp): void;
+  /** Both return false if the removal must wait, because there is no room for its event. */
+  mayExpire(record: number): boolean;
+  mayEvict(record: number): boolean;
+  /** Creates the events of the changes so far, unless a unit is running. */
+  flushOutsideUnit(): void;
+  /** A savepoint has cut the recorded effects. */
+  rolledBack(): void;
+}
+
 export class Store implements TypeStore {
   readonly hashSeed: readonly [number, number];
   readonly arena: Arena;
@@ -120,6 +138,10 @@ export class Store implements TypeStore {
   nowMs = 0;
   /** The running unit applies the changes of a followed database. */
   isReplicating = false;
+  /** Null unless a change capture has reserved key names. */
+  captures: CaptureHooks | null = null;
+  /** Is called for each new record whose key may belong to a change capture. */
+  onUnusualKey: (record: number) => void = () => {};
 
   // The following fields describe the key located last.
   /** 0 if the key does not exist. */
@@ -384,6 +406,9 @@ export class Store implements TypeStore {
     index.counts[slot]++;
     index.size++;
     this.record = record;
+    const words = this.arena.words[record >>> CHUNK_SHIFT];
+    const firstWord = words[((record & UNIT_MASK) << WORD_SHIFT) + (HEADER_BYTES >> 2)];
+    if (firstWord === CAPTURE_WORD || firstWord === MARK_WORD) this.onUnusualKey(record);
     if (this.events.classes !== 0 && this.recording) this.#raiseNew();
   }
 
@@ -424,6 +449,16 @@ export class Store implements TypeStore {
 
   /** Removes the existing key located last. Returns true if the caller must record the effect. */
   removeLocated(): boolean {
+    this.beforeRemoval('del');
+    return this.#remove();
+  }
+
+  /** Must be called before the key located last ceases to exist. */
+  beforeRemoval(op: ChangeOp): void {
+    if (this.captures !== null && this.recording) this.captures.beforeRemoval(op);
+  }
+
+  #remove(): boolean {
     this.beforeChange();
     if (this.watches.mayBeWatched(this.hash)) this.#notifyWatches(false);
     const expiresAtMs = this.expiryOf(this.record);
@@ -434,17 +469,18 @@ export class Store implements TypeStore {
   }
 
   /** Removes the existing key located last because it expired or was evicted. Records `effect` and raises `event`. */
-  removeFor(effect: number, event: KeyEvent): void {
+  removeFor(effect: number, event: 'expired' | 'evicted'): void {
+    this.beforeRemoval(event);
     const { events, record } = this;
     if (this.recording) this.recordKey(effect);
     if (events.classes === 0) {
-      this.removeLocated();
+      this.#remove();
       return;
     }
     const key = this.#ownKey;
     this.records.keyOf(record, key);
     const name = key.bytes.slice(key.start, key.end);
-    this.removeLocated();
+    this.#remove();
     events.raise(event, name, 0, name.length);
   }
 

@@ -16,7 +16,7 @@ import { CATALOG_LEVEL } from '#storage/keyspace/index-catalog.ts';
 import { SCRIPTS_LEVEL } from '#storage/keyspace/stored-scripts.ts';
 
 /** The newest readable version. A file is written in the oldest version that can represent its content. */
-export const FORMAT_VERSION = 8;
+export const FORMAT_VERSION = 9;
 export const MAGIC = utf8('HOLDSNAP');
 /** Magic and format version. */
 export const PREAMBLE_BYTES = 12;

@@ -9,6 +9,26 @@ const NO_KEY_GUARD: Patch = {
 
 export const FUZZ_MUTANTS: readonly Mutant[] = [
   {
+    name: 'destination-not-captured',
+    patches: [
+      {
+        file: 'src/storage/keyspace/capture/captures.ts',
+        find: 'visit(bytes, effect.valueStart, effect.valueEnd, op);',
+        replace: '',
+      },
+    ],
+  },
+  {
+    name: 'prefixes-not-checked',
+    patches: [
+      {
+        file: 'src/node/session/admission/captured-keys.ts',
+        find: '!client.user.unrestricted &&',
+        replace: 'false &&',
+      },
+    ],
+  },
+  {
     name: 'unit-slot-trusted',
     patches: [
       {

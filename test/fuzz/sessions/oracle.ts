@@ -6,7 +6,8 @@
  * - a command does not throw, and writes exactly one well-formed reply;
  * - a key is used in the table of its own slot, which the shard owns, and in the connection's database;
  * - the user may access the key, and may write it if it changes;
- * - only a writing command changes a key, and not while a slot migration holds writes back.
+ * - only a writing command changes a key, and not while a slot migration holds writes back;
+ * - the rules of change capture hold (captures.ts).
  */
 import { NEWEST_ENGINE_VERSION } from '#base/engine-version.ts';
 import { latin1 } from '#base/bytes.ts';
@@ -21,6 +22,7 @@ import type { KeyspacePort } from '#engine/commands/keyspace-port.ts';
 import { Store } from '#storage/keyspace/store.ts';
 import { Runner } from '#node/session/runner.ts';
 import type { Member } from '#node/shard/member.ts';
+import { checkReservedKey, reportCaptureViolationsTo } from './captures.ts';
 import { endOfReply } from './replies.ts';
 import { FATAL_CALL, SLOW_CALL } from './scripts.ts';
 
@@ -54,6 +56,7 @@ let running: Running | null = null;
 export function watchWith(next: Watcher | null): void {
   watcher = next;
   running = null;
+  reportCaptureViolationsTo((rule) => watcher?.violation(rule, []));
 }
 
 function violation(rule: string, context: CommandContext): void {
@@ -144,7 +147,13 @@ function checkLookUp(now: Running, key: Uint8Array, usedTable: number): string |
   ) {
     return 'a key is in the database of its connection';
   }
-  return mayAccess(now, key, 0) ? null : 'the user may access the key';
+  return mayAccess(now, key, 0) ? checkCapture(now, key, false) : 'the user may access the key';
+}
+
+function checkCapture({ context, spec }: Running, key: Uint8Array, isChange: boolean) {
+  const name = latin1(key, clientNameStart(key, 0, key.length));
+  const { keyspace, session } = context;
+  return checkReservedKey(keyspace.captures, session.user, spec.name, name, isChange);
 }
 
 function checkChange(now: Running, key: Uint8Array): string | null {
@@ -158,7 +167,7 @@ function checkChange(now: Running, key: Uint8Array): string | null {
   const { host } = watcher?.memberOf(now.context.keyspace) ?? {};
   return host?.gate.holdsWrites(tableOf(key, 0, key.length))
     ? 'no key changes in a held slot'
-    : null;
+    : checkCapture(now, key, true);
 }
 
 function report(now: Running, key: Uint8Array, rule: string | null): void {

@@ -10,6 +10,7 @@ import { ask } from '../../sim/clients/ask.ts';
 import { SimCluster } from '../../sim/parts/cluster.ts';
 import type { SimShard } from '../../sim/parts/shard.ts';
 import { Dice } from '../dice.ts';
+import { CAPTURES } from './captures.ts';
 import { FuzzClient, TAG_SLOTS, type Tools } from './client.ts';
 import { Generator } from './generator.ts';
 import { WATCHED_COMMANDS, type Watcher, watchWith } from './oracle.ts';
@@ -34,6 +35,9 @@ export const STATES: Readonly<Record<string, (member: Member) => boolean>> = {
   snapshot: ({ snapshots }) => snapshots.scanning,
   'writes held for a migration': ({ gate }) => TAG_SLOTS.some((slot) => gate.holdsWrites(slot)),
   'migrated slot': ({ ownership }) => ownership.ranges.some(({ epoch }) => epoch > 1),
+  'captured change': ({ keyspace }) => keyspace.captures.active.some(({ name }) => name.events > 0),
+  'full capture': ({ keyspace }) =>
+    keyspace.captures.active.some(({ name }) => name.refusedWrites > 0),
   failover: ({ role }) => role.leaderChanges > 1,
 };
 
@@ -66,12 +70,21 @@ class Run implements Watcher {
   readonly recent: (readonly [number, readonly string[]])[] = [];
   readonly #dice: Dice;
   readonly #cluster: SimCluster;
-  readonly #scene: Scene = { tag: 'a', owner: 'app', nowMs: 0, payloads: [], lastClientId: 1 };
+  readonly #scene: Scene = {
+    tag: 'a',
+    owner: 'app',
+    nowMs: 0,
+    payloads: [],
+    lastClientId: 1,
+    epoch: 0,
+  };
   readonly #clients: FuzzClient[];
+  readonly #hasCaptures: boolean;
   #revision = 1;
 
   constructor(seed: number, trace: boolean) {
     const dice = (this.#dice = new Dice(seed));
+    this.#hasCaptures = seed % 3 === 2;
     const clusterMode = dice.chance(0.6);
     const slots = clusterMode
       ? ([[[0, 8191]], [[8192, 16383]]] as const)
@@ -80,7 +93,7 @@ class Run implements Watcher {
       seed,
       clusterMode,
       commands: WATCHED_COMMANDS,
-      durability: dice.chance(0.25) ? 'async' : 'sync',
+      durability: dice.chance(0.25) && !this.#hasCaptures ? 'async' : 'sync',
       // A long script must not cost the primary its lease.
       electionTimeoutMs: 1000,
       limits: {
@@ -125,6 +138,10 @@ class Run implements Watcher {
 
   #noteStates(): void {
     const members = this.#cluster.shards.flatMap(({ primary }) => primary?.member ?? []);
+    const streams = members.flatMap(
+      ({ keyspace }) => keyspace.captures.active.at(0)?.streams ?? [],
+    );
+    this.#scene.epoch = streams.find(({ isOwned }) => isOwned)?.epoch ?? 0;
     for (const name in STATES) {
       if (!this.reached.has(name) && members.some(STATES[name])) this.reached.add(name);
     }
@@ -166,14 +183,16 @@ class Run implements Watcher {
 
   #changeSettings(shard: SimShard): void {
     const dice = this.#dice;
+    const captures = this.#hasCaptures && dice.chance(0.95) ? CAPTURES : [];
+    const reservedBytes = captures.reduce((sum, { maxBytes }) => sum + maxBytes, 0);
     const parameters = {
-      maxmemory: String(dice.pick([4 << 20, 4 << 20, 4 << 20, 60_000])),
+      maxmemory: String(dice.pick([4 << 20, 4 << 20, 4 << 20, 60_000 + reservedBytes])),
       'maxmemory-policy': dice.pick(POLICIES),
       'notify-keyspace-events': dice.pick(['', 'KEAmn']),
       'busy-reply-threshold': dice.pick(['10', '100', '5000']),
       'tracking-table-max-keys': dice.pick(['3', '1000']),
     };
-    const settings = { revision: ++this.#revision, users: randomUsers(dice), parameters };
+    const settings = { revision: ++this.#revision, users: randomUsers(dice), parameters, captures };
     void shard.primary?.member?.propose(settings);
   }
 

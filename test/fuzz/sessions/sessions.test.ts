@@ -33,6 +33,8 @@ test('the fuzzer reaches every state, and every command with keys succeeds', TIM
 
 // Each search starts at a seed that is known to find the bug, and continues with later seeds if it no longer does.
 test.each([
+  ['destination-not-captured', '2', /a changed key has an event/],
+  ['prefixes-not-checked', '2', /a reader of events/],
   ['unit-slot-trusted', '1', /table of its slot/],
   ['first-store-checked', '218', /in \["georadius/],
   ['compile-in-paused-interpreter', '4', /a script is paused/],

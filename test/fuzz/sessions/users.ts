@@ -10,6 +10,8 @@ const LIMITED = [
   '%R~* %W~app:* &* +@all',
   '%R~secret:* ~app:* +@all -@dangerous',
   '~app:* +@all (%W~secret:* +@write)',
+  '~app:* ~__changes__:* +@all',
+  '~app:* %R~secret:* ~__changes__:* +@all',
   '~* &* +@read +@connection +@scripting +@transaction',
 ];
 

@@ -6,6 +6,7 @@ import { latin1 } from '#base/bytes.ts';
 import type { ArgumentDoc, CommandGroup } from '#engine/commands/spec.ts';
 import { prefixOf } from '#storage/keyspace/databases.ts';
 import type { Dice } from '../dice.ts';
+import { STREAMS } from './captures.ts';
 import { functionName, LIBRARY_NAMES, library, script, scriptHash } from './scripts.ts';
 import { USER_NAMES } from './users.ts';
 
@@ -53,6 +54,7 @@ const POOLS: readonly (readonly [RegExp, readonly string[]])[] = [
   [/^s:cursor$/, ['0', ...TAGS.flatMap((tag) => [`0-{${tag}}-0`, `stale-{${tag}}-7`])]],
   [/^s:path$/, JSON_PATHS],
   [/^s:json$/, JSON_VALUES],
+  [/^s:capture$/, ['all', 'secrets']],
   [/^s:encoding$/, ['u8', 'i5', 'i64', 'u63']],
   [/^s:username$/, USER_NAMES],
   [/^s:password$/, ['any']],
@@ -84,6 +86,8 @@ export interface Scene {
   readonly payloads: string[];
   /** The ID of the newest connection. */
   lastClientId: number;
+  /** The epoch of a change capture's stream. */
+  epoch: number;
 }
 
 export class Values {
@@ -100,6 +104,7 @@ export class Values {
   key(group: CommandGroup): string {
     const dice = this.#dice;
     if (dice.chance(0.01)) return dice.pick(ODD_KEYS);
+    if (dice.chance(group === 'stream' ? 0.1 : 0.01)) return dice.pick(STREAMS);
     const own = group === 'bitmap' ? 'string' : group;
     const type = KEY_GROUPS.includes(own) && dice.chance(0.93) ? own : dice.pick(KEY_GROUPS);
     const owner = dice.chance(0.9) ? this.#scene.owner : dice.pick(['app', 'secret']);
@@ -110,6 +115,7 @@ export class Values {
   of(argument: ArgumentDoc, group: CommandGroup): string {
     const dice = this.#dice;
     const { type, name } = argument;
+    if (name === 'stream' && group === 'server') return dice.pick(STREAMS);
     if (type === 'key' || name === 'key') return this.key(group);
     if (dice.chance(0.015)) return dice.pick(EXTREMES);
     const special = this.#special(name);
@@ -141,6 +147,8 @@ export class Values {
         return library(dice.pick(LIBRARY_NAMES));
       case 'serialized-value':
         return payloads.length === 0 ? '' : dice.pick(payloads);
+      case 'epoch':
+        return String(this.#scene.epoch);
       case 'client-id':
         return String(lastClientId - dice.below(12));
       default:

@@ -5,6 +5,7 @@
 import { utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
+import { CaptureWorkload } from '../capture/workload.ts';
 import { flusher } from '../clients/flusher.ts';
 import {
   transactionClient,
@@ -32,6 +33,8 @@ import {
   shrinkAndGrow,
   notifyDeposedPrimary,
 } from './scenarios.ts';
+
+type Workload = 'moves' | 'search' | 'capture';
 
 const STEPS = 14;
 /** The interval between slot ownership checks. */
@@ -73,7 +76,7 @@ function one<T>(random: Prng, of: readonly T[]): T {
   return of[random.below(of.length)];
 }
 
-function drawProfile(seed: number): Profile {
+function drawProfile(seed: number, workload: Workload): Profile {
   const random = new Prng(seed ^ 0x5eed);
   const wallErrorMs = one(random, [0, 100]);
   const isLarge = random.chance(0.4);
@@ -87,6 +90,7 @@ function drawProfile(seed: number): Profile {
       durability: random.chance(0.1) ? 'async' : 'sync',
       wallErrorMs,
       retainsLog: seed % 5 === 4,
+      ...(workload === 'capture' && { durability: 'sync', isTiered: seed % 4 === 3 }),
     },
     flushes: random.chance(0.25),
     wallErrorMs,
@@ -105,6 +109,7 @@ class MigrationRun {
   readonly moments: MigrationTriggers;
   readonly faults: Record<string, number> = {};
   readonly #profile: Profile;
+  readonly #workload: Workload;
   /** The slots that have keys. */
   readonly #slots: number[] = [];
   /** The slots that clients write to continuously. */
@@ -120,8 +125,9 @@ class MigrationRun {
     readonly slots: [number, number];
   } | null = null;
 
-  constructor(seed: number, print: ((line: string) => void) | null) {
-    const profile = drawProfile(seed);
+  constructor(seed: number, print: ((line: string) => void) | null, workload: Workload) {
+    const profile = drawProfile(seed, workload);
+    this.#workload = workload;
     this.#profile = profile;
     const { shards } = profile;
     const bounds = Array.from({ length: shards + 1 }, (_, i) =>
@@ -152,7 +158,7 @@ class MigrationRun {
   }
 
   /** Runs to the end or to the first violation. Returns the violations. */
-  run(workload: 'moves' | 'search' = 'moves'): string[] {
+  run(): string[] {
     const { cluster, owners, crew } = this;
     const { random } = cluster.world;
     cluster.ready();
@@ -161,7 +167,9 @@ class MigrationRun {
     cluster.network.lossChance = random.chance(0.3) && !isCalm ? 0.05 : 0;
     cluster.network.duplicateChance = random.chance(0.3) ? 0.1 : 0;
     cluster.lateChance = random.chance(0.3) ? 0.2 : 0;
-    if (workload === 'search') this.#startSearchClients();
+    const capture = this.#workload === 'capture' ? new CaptureWorkload(crew) : null;
+    if (capture !== null) this.#useSlots(capture.slots);
+    else if (this.#workload === 'search') this.#startSearchClients();
     else this.#startClients();
     this.#checkOwners();
     if (this.#profile.isAimed) this.#aim();
@@ -177,7 +185,7 @@ class MigrationRun {
     if (!settled) return [`not settled: ${describeState(cluster)}`];
     crew.end();
     cluster.pass(500);
-    const problems = [...owners.faults, ...owners.settled()];
+    const problems = [...(capture?.finish() ?? []), ...owners.faults, ...owners.settled()];
     if (crew.redirects > 16) problems.push(`a command was redirected ${crew.redirects} times`);
     return [...problems, ...cluster.shards.flatMap((shard) => shard.divergence())];
   }
@@ -230,7 +238,11 @@ class MigrationRun {
   }
 
   #startSearchClients(): void {
-    this.#slots.push(...searchClients(this.crew).map((key) => slotOfKey(utf8(key), 0, key.length)));
+    this.#useSlots(searchClients(this.crew).map((key) => slotOfKey(utf8(key), 0, key.length)));
+  }
+
+  #useSlots(slots: readonly number[]): void {
+    this.#slots.push(...slots);
     this.#counted = this.#slots;
     this.#listed = this.#slots;
     this.#delicate = this.#slots;
@@ -353,19 +365,19 @@ class MigrationRun {
 
 /** Runs one seed and returns its violations. */
 export function migrateThroughFaults(seed: number): string[] {
-  return new MigrationRun(seed, null).run();
+  return new MigrationRun(seed, null, 'moves').run();
 }
 
 /** Runs one seed for the thread pool. `print` receives the trace lines. */
 export function runMigrationSeed(
   seed: number,
   print: ((line: string) => void) | null = null,
-  workload: 'moves' | 'search' = 'moves',
+  workload: Workload = 'moves',
 ): RunResult {
-  const run = new MigrationRun(seed, print);
+  const run = new MigrationRun(seed, print, workload);
   let failure: string | null = null;
   try {
-    failure = run.run(workload).join('\n') || null;
+    failure = run.run().join('\n') || null;
   } catch (error) {
     failure = error instanceof Error ? (error.stack ?? error.message) : String(error);
   }

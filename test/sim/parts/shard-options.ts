@@ -7,6 +7,8 @@ import type { World } from './world.ts';
 
 export interface ShardOptions {
   readonly seed: number;
+  /** A member reads it when it starts. */
+  readonly clusterId?: string;
   /** If true, `log-retention-bytes` is set, so an idle primary logs its time. */
   readonly retainsLog?: boolean;
   /** The kinds of the first voters. Defaults to two data members and a log member. */

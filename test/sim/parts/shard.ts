@@ -531,7 +531,7 @@ export class SimShard {
 
   #identity(node: SimMember): MemberIdentity {
     return {
-      clusterId: 'c',
+      clusterId: this.options.clusterId ?? 'c',
       cluster: 'sim',
       shard: this.name,
       name: node.name,

@@ -1,6 +1,7 @@
 /** Helpers for stream commands that look up a stream or consumer group and write entries to the reply. */
 import type { CommandContext } from '#engine/commands/spec.ts';
 import type { StreamId } from '#storage/data/stream/id.ts';
+import { CAPTURE_ERRORS } from '#protocol/resp/capture-errors.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { replyId } from './id-argument.ts';
 
@@ -12,6 +13,20 @@ export function findStream(context: CommandContext, keyAt: number): 'found' | 'n
   if (type === 'none') return 'none';
   context.reply.error(ERRORS.wrongType);
   return 'refused';
+}
+
+/**
+ * Writes an error and returns true if the stream just found belongs to a change capture, which has trimmed the entry
+ * that follows `after`. The lowest ID stands for the oldest remaining entry.
+ */
+export function isTrimmed(context: CommandContext, keyAt: number, after: StreamId): boolean {
+  const { given, keyspace, reply } = context;
+  const { captures, streams } = keyspace;
+  if (!captures.isInUse || after.isLowest || after.compare(streams.maxDeletedId) >= 0) return false;
+  if (captures.reserved.find(given.bytes, given.start(keyAt), given.end(keyAt)) === null)
+    return false;
+  reply.error(CAPTURE_ERRORS.trimmed);
+  return true;
 }
 
 /** Finds the group named by argument `groupAt` in the most recently found stream. */

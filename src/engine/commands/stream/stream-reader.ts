@@ -11,7 +11,7 @@ import { ERRORS } from '#protocol/resp/errors.ts';
 import { countsTrimmed, incremented, maxPendingChanges, useConsumer } from './consumers.ts';
 import { isCharacter, readId, replyId } from './id-argument.ts';
 import { type ReadForm, ReadOptions } from './read-options.ts';
-import { findGroup, findStream, replyEntry, replyFromHere } from './replies.ts';
+import { findGroup, findStream, isTrimmed, replyEntry, replyFromHere } from './replies.ts';
 
 const DOLLAR = 0x24;
 const GREATER = 0x3e;
@@ -97,7 +97,7 @@ export class StreamReader implements BlockedCommand {
     const after = this.#after[i];
     if (isCharacter(args, idAt, DOLLAR)) {
       if (groupAt > 0) return refuse(context, ERRORS.lastIdInGroup);
-      if (this.#begun) return true;
+      if (this.#begun) return found === 'none' || !isTrimmed(context, keysAt + i, after);
       if (found === 'found') after.copyFrom(keyspace.streams.lastId);
       else after.setLowest();
       return true;
@@ -109,7 +109,10 @@ export class StreamReader implements BlockedCommand {
       } else after.setLowest();
       return true;
     }
-    if (!isCharacter(args, idAt, GREATER)) return readId(context, idAt, after);
+    if (!isCharacter(args, idAt, GREATER)) {
+      if (!readId(context, idAt, after)) return false;
+      return groupAt > 0 || found === 'none' || !isTrimmed(context, keysAt + i, after);
+    }
     if (groupAt === 0) return refuse(context, ERRORS.newEntriesWithoutGroup);
     // As in Redis, `>` is equivalent to the highest ID.
     after.setHighest();

@@ -6,7 +6,7 @@ import type { CommandContext } from '#engine/commands/spec.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { isCharacter, readId, readOpenId } from './id-argument.ts';
-import { findGroup, findStream } from './replies.ts';
+import { findGroup, findStream, isTrimmed } from './replies.ts';
 import { mayNameConsumer } from './consumers.ts';
 
 const DOLLAR = 0x24;
@@ -70,7 +70,7 @@ function runCreate(context: CommandContext): void {
     return;
   }
   if (!isCharacter(args, 4, DOLLAR)) {
-    if (!readId(context, 4, from)) return;
+    if (!readId(context, 4, from) || (found === 'found' && isTrimmed(context, 2, from))) return;
   } else if (found === 'found') {
     from.copyFrom(keyspace.streams.lastId);
   } else {
@@ -95,7 +95,7 @@ function runSetId(context: CommandContext): void {
     return;
   }
   if (isCharacter(args, 4, DOLLAR)) from.copyFrom(keyspace.streams.lastId);
-  else if (!readOpenId(context, 4, from)) return;
+  else if (!readOpenId(context, 4, from) || isTrimmed(context, 2, from)) return;
   keyspace.streamGroups.setId(args.bytes, args.start(2), args.end(2), from, entriesRead);
   reply.ok();
   raise(context, 'xgroup-setid', 2);

@@ -4,10 +4,11 @@ import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { readRangeEnd, readRangeStart } from './id-argument.ts';
-import { findStream, replyEntries, replyEntry } from './replies.ts';
+import { findStream, isTrimmed, replyEntries, replyEntry } from './replies.ts';
 
 const start = new StreamId();
 const end = new StreamId();
+const beforeStart = new StreamId();
 
 /** The two ID arguments are in the same order as the returned entries. */
 function replyRange(context: CommandContext, reverse: boolean): void {
@@ -22,6 +23,8 @@ function replyRange(context: CommandContext, reverse: boolean): void {
     reply.array(0);
     return;
   }
+  beforeStart.copyFrom(start);
+  if (!reverse && beforeStart.decrement() && isTrimmed(context, 1, beforeStart)) return;
   if (maxEntries === 0) {
     reply.nullArray();
     return;

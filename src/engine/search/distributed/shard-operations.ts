@@ -1,4 +1,5 @@
 /** Performs this shard's part of each operation that a coordinator can request. */
+import { CAPTURE_ERRORS } from '#protocol/resp/capture-errors.ts';
 import { utf8 } from '#base/bytes.ts';
 import type { Steps } from '#base/steps.ts';
 import { installCatalog } from '#storage/keyspace/index-catalog.ts';
@@ -100,17 +101,23 @@ export class ShardOperations {
       return yield* encodePart(yield* request.run(index, slots, pass));
     }
     for (const keys of index.keys(slots)) {
-      this.#host.inUnit(() => this.#delete(keys));
+      let fullCapture = '';
+      this.#host.inUnit(() => (fullCapture = this.#delete(keys)));
+      if (fullCapture !== '') throw new SearchError(CAPTURE_ERRORS.full(fullCapture));
       yield;
     }
     return NO_BYTES;
   }
 
-  #delete(keys: readonly Uint8Array[]): void {
+  /** Returns the name of a change capture that has no room for the deletions, or ''. */
+  #delete(keys: readonly Uint8Array[]): string {
     const { keyspace } = this.#host;
+    const full = keys.map((key) => keyspace.captures.findFull(key, 0, key.length)).find(Boolean);
+    if (full) return full.name.text;
     for (const key of keys) {
       if (keyspace.delete(key, 0, key.length)) keyspace.events.raise('del', key, 0, key.length);
     }
+    return '';
   }
 
   #install(catalog: LibraryMap): void {

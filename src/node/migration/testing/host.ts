@@ -66,6 +66,7 @@ export function testHost(isSure: boolean, digesting: Digesting = { step: () => t
     codeFor: () => ({ libraries: new Uint8Array(0), scripts: new Uint8Array(0) }),
     committedCatalog: () => new Uint8Array(0),
     catalogLevel: 0,
+    captureSignature: '',
     takeCatalog: none,
     takeScripts: none,
     takeLibraries: none,

@@ -426,6 +426,11 @@ export class ScriptRunner implements LuaHost {
     if (reply.bytes[0] === MINUS) {
       this.#lastError = reply.bytes.slice(0, Math.min(reply.length - 2, LARGE_REPLY_BYTES));
     }
+    if (reply.exceededLimit === 'capture') {
+      this.end(text(reply.bytes, 1, reply.length - 2));
+      this.#hasExceeded = true;
+      return true;
+    }
     const isLarge = reply.length > LARGE_REPLY_BYTES;
     if (reply.overflowed || (isLarge && reply.length > this.limitBytes + this.#spareBytes)) {
       reply.clear();

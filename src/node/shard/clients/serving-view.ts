@@ -8,6 +8,7 @@ import type { MemoryBudget } from '#protocol/config/budget.ts';
 import type { Router, Scheduler, ShardState, UnitBoundaries } from '#node/session/host.ts';
 import type { ClientTracking } from '#node/session/push/client-tracking.ts';
 import type { Publisher } from '#node/session/push/publisher.ts';
+import type { Pushes } from '#node/session/push/pushes.ts';
 import type { Runner } from '#node/session/runner.ts';
 import type { FunctionTable } from '#node/session/scripting/function-table.ts';
 import type { ScriptCache } from '#node/session/scripting/script-cache.ts';
@@ -32,6 +33,7 @@ export interface ServingView
   readonly scripts: ScriptCache;
   readonly functions: FunctionTable;
   readonly publisher: Publisher;
+  readonly pushes: Pushes;
   readonly relays: PubSubRelay;
   readonly clientTracking: ClientTracking;
   readonly blocked: BlockedSessions;

@@ -65,7 +65,7 @@ type ServedMember = GateMember &
   RoutingMember &
   SearchMember &
   ViewedMember &
-  Pick<MemberState, 'caughtUpOnce' | 'closeLargeBatch' | 'inFlightBytes' | 'turn'>;
+  Pick<MemberState, 'captures' | 'caughtUpOnce' | 'closeLargeBatch' | 'inFlightBytes' | 'turn'>;
 
 /** A reply buffer larger than this is freed when it becomes empty. */
 const KEPT_REPLY_BYTES = 1024 * 1024;
@@ -303,6 +303,7 @@ export class ServingHost implements ClientSide, ServingView, Clients {
   }
 
   beginUnit(): void {
+    if (this.keyspace.captures.isInUse) this.#member.captures.betweenUnits();
     this.keyspace.keepsExpired = this.gate.isReadOnly;
     this.keyspace.beginCommand();
     if (this.#readsByLog && this.#member.state === 'primary') {
@@ -313,7 +314,8 @@ export class ServingHost implements ClientSide, ServingView, Clients {
   }
 
   endUnit(awaitedBatch: number): void {
-    const { effects } = this.keyspace;
+    const { captures, effects } = this.keyspace;
+    if (captures.isInUse) this.#member.captures.betweenUnits();
     this.keyspace.keepsExpired = false;
     // The keys that a killed script wrote remain hazards until its batch is committed, even if that batch is now empty.
     if (awaitedBatch === this.#member.batches.openNumber) this.#member.batches.awaited = true;

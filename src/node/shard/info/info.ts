@@ -179,6 +179,7 @@ export function infoOf(
       forwarded_connections: host.proxying.count,
       withheld_reply_bytes: host.pendingBytes,
       in_flight_bytes: member.batches.inFlightBytes,
+      change_captures: (member.settings?.captures ?? []).map(({ name }) => name).join(),
       following: host.following.mode.isFollowing ? 1 : 0,
       following_epoch: host.following.mode.epoch,
       following_stopped: host.following.isStopped ? 1 : 0,

@@ -1,5 +1,6 @@
 /** Implements `NodePort`, through which commands such as INFO, CLUSTER, CLIENT and ACL access the node. */
 import { SLOT_COUNT } from '#base/slot.ts';
+import type { CaptureStatus } from '#protocol/capture/status.ts';
 import type { AclLog } from '#protocol/acl/log.ts';
 import type { UserTable } from '#protocol/acl/users.ts';
 import { CLIENT_LISTENER, endpointOf, nodeIdOf } from '#protocol/slots/descriptor.ts';
@@ -46,7 +47,7 @@ import { MemoryGate } from '#engine/commands/memory-gate.ts';
 
 export type ViewedMember = InfoMember &
   TestedMember &
-  Pick<MemberState, 'formatLevel' | 'shardTimeMs' | 'users'>;
+  Pick<MemberState, 'captures' | 'formatLevel' | 'shardTimeMs' | 'users'>;
 type ViewedHost = InfoHost &
   TestedHost &
   Pick<
@@ -86,6 +87,10 @@ export class NodeView implements NodePort {
 
   get formatLevel(): number {
     return this.#member.formatLevel;
+  }
+
+  captureStatus(): readonly CaptureStatus[] {
+    return this.#member.captures.status();
   }
 
   get users(): UserTable {

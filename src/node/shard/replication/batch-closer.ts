@@ -63,6 +63,7 @@ export class BatchCloser {
     const { keyspace, batches } = member;
     const { migrations } = member.slotMigration;
     const timeMs = member.shardTimeMs();
+    if (keyspace.captures.isInUse) keyspace.captures.flush(false);
     migrations.pass();
     if (!batches.close(member.raft, keyspace.effects, timeMs, nowMs)) return;
     member.lags.stages.closed();

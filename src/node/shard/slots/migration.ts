@@ -27,6 +27,7 @@ interface MigratingMember
     MemberState,
     | 'applier'
     | 'batches'
+    | 'captures'
     | 'checkpointIsDue'
     | 'closeBatch'
     | 'formatLevel'
@@ -219,6 +220,10 @@ export class SlotMigration implements MigrationHost {
         ({ schema }) => schema.synonyms.length > 0 || formatLevelOf(schema) > CATALOG_LEVEL,
       );
     return isExtended ? EXTENDED_CATALOG_LEVEL : 0;
+  }
+
+  get captureSignature(): string {
+    return this.#member.captures.signature;
   }
 
   takeCatalog(encoded: Uint8Array): void {

@@ -162,6 +162,11 @@ export class Stream {
     return 0;
   }
 
+  /** The memory of the open stream's entries. Unlike {@link memoryBytes}, it visits every node. */
+  get entryBytes(): number {
+    return this.#chain.memoryBytes(this.root, Infinity);
+  }
+
   memoryBytes(root: number): number {
     const entries = this.#chain.memoryBytes(root, MAX_SAMPLED);
     return this.#arena.capacity(root) + entries + this.groups.memoryBytes(root);

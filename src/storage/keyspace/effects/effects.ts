@@ -223,6 +223,12 @@ export function isEffect(op: number): op is EffectOp {
   return op > 0 && OPERANDS[op] !== undefined;
 }
 
+/** True if the effect changes the key that it names, or with `rename` and `copy` also its destination. */
+export function isKeyEffect(op: number): boolean {
+  const isSlotless = op >= EFFECT.libraryPut && op <= EFFECT.followingDelete;
+  return !isSlotless && op !== EFFECT.flushAll && op !== EFFECT.dropSlot;
+}
+
 /** Advances the reader from the end of an effect's key to the end of the effect. */
 export function skipOperands(reader: LebReader, op: number): void {
   const operands = OPERANDS[op];

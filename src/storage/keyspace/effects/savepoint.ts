@@ -9,6 +9,7 @@ import type { UndoMark } from './undo-log.ts';
 
 type SavepointStore = Pick<
   Store,
+  | 'captures'
   | 'effects'
   | 'forget'
   | 'indexCatalog'
@@ -85,6 +86,7 @@ export class Savepoint {
     undo.takeMarked(this.#undoMark, this.#undoRow);
     store.recording = true;
     store.effects.length = this.#effectBytes;
+    store.captures?.rolledBack();
     store.forget();
     store.indexCatalog.rollBack(this.#indexCatalog);
     store.libraries.rollBack(this.#libraries);

@@ -52,6 +52,7 @@ export function isEvictionPolicy(name: string): name is EvictionPolicy {
 type EvictionStore = Pick<
   Store,
   | 'accessTimes'
+  | 'captures'
   | 'expiryOf'
   | 'forget'
   | 'goToDue'
@@ -140,6 +141,7 @@ export class Eviction {
     if (this.#choose() === 0) return false;
     this.#statistics.evicted++;
     this.#store.removeFor(EFFECT.delete, 'evicted');
+    this.#store.captures?.flushOutsideUnit();
     return true;
   }
 
@@ -169,20 +171,26 @@ export class Eviction {
     const store = this.#store;
     while (store.goToDue(Infinity)) {
       if (store.record === 0) continue;
-      if (store.expiryOf(store.record) !== 0) return store.record;
-      // This hash has only field expiry and would stay at the top of the heap.
+      if (store.expiryOf(store.record) !== 0 && this.#mayEvict(store.record)) return store.record;
+      // This key, such as a hash with only field expiry, would stay at the top of the heap.
       break;
     }
     return this.#goToWorst();
   }
 
-  /** Locates a record. Returns false if its slot was dropped, so that it remains only in the heap. */
+  #mayEvict(record: number): boolean {
+    return this.#store.captures?.mayEvict(record) ?? true;
+  }
+
+  /** Locates a record. Returns false if it must stay, or if its slot was dropped, so that it is only in the heap. */
   #goTo(record: number): boolean {
     const store = this.#store;
     const key = this.#key;
     store.records.keyOf(record, key);
     store.forget();
-    return store.locateKeyUnchecked(key.bytes, key.start, key.end) === record;
+    return (
+      store.locateKeyUnchecked(key.bytes, key.start, key.end) === record && this.#mayEvict(record)
+    );
   }
 
   #goToWorst(): number {
@@ -218,7 +226,7 @@ export class Eviction {
    * Adds the record to the pool unless it is already there. In a full pool it replaces a candidate with a lower score.
    */
   #addCandidate(record: number): void {
-    if (record === 0) return;
+    if (record === 0 || !this.#mayEvict(record)) return;
     const score = this.#scoreOf(record);
     const scores = this.#scores;
     const slots = this.#slots;

@@ -94,6 +94,11 @@ export class Streams {
     return this.#stream.radixNodeCount;
   }
 
+  /** See `Stream.entryBytes`. */
+  get entryBytes(): number {
+    return this.#stream.entryBytes;
+  }
+
   // Entries of the open stream.
 
   /** Number of fields in the current entry. */
@@ -146,6 +151,12 @@ export class Streams {
       more = entries.next();
     }
     return count;
+  }
+
+  /** Counts the entries with a lower ID, by whole nodes. This moves the cursor. */
+  countBelow(id: StreamId): number {
+    const { root, length } = this.#stream;
+    return this.#entries.countToTrim(root, length, 0, id, true, 0);
   }
 
   // Changes.
