@@ -3,6 +3,7 @@
  * IDs (S1, S2, …) are defined in this file and appear in validation errors.
  */
 import { locationCount, locationCountCel, oneLocationRule } from './backups.ts';
+import { changeCaptureRules } from './capture/rules.ts';
 import { externalRules } from './external.ts';
 import { followRules } from './follow/rules.ts';
 import type { MemoryClusterSpec } from './memorycluster.ts';
@@ -350,5 +351,6 @@ export const memoryClusterRules: readonly Rule<MemoryClusterSpec>[] = [
   ...externalRules,
   ...followRules,
   ...dataTieringRules,
+  ...changeCaptureRules,
   ...transitions,
 ];

@@ -5,6 +5,7 @@
 import { ENGINE_VERSIONS } from '#base/engine-version.ts';
 import { backupPods } from './backup-pods.ts';
 import { backupLocation } from './backups.ts';
+import { changeCaptures } from './capture/spec.ts';
 import { external } from './external.ts';
 import { follow } from './follow/spec.ts';
 import { memberLimitFields } from './limits/spec.ts';
@@ -490,6 +491,7 @@ export const memoryClusterSpec = object('The desired state of the cluster.', {
   ...memberLimitFields,
   ...backupFields,
   follow,
+  changeCaptures,
   ...podFields,
   ...accessFields,
   ...switchFields,

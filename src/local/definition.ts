@@ -8,8 +8,12 @@ import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { ENGINE_VERSIONS } from '#base/engine-version.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { isBuiltInParameterGroup } from '#api/parameter-group.ts';
+import { parseQuantity } from '#api/schema/quantity.ts';
+import { decideCaptures } from '#control/capture/decide.ts';
+import { dataResources, keyMemoryFor } from '#control/resources/memory.ts';
 import { desiredUsers, type ObservedAcl } from '#control/topology/settings.ts';
 import type { Settings, UserSetting } from '#protocol/admin/wire.ts';
+import type { CaptureDefinition } from '#protocol/capture/definition.ts';
 import { inactiveParameters } from '#protocol/config/parameters.ts';
 import { resolveArchiveLocation, type ResolvedLocation } from './backups/location.ts';
 import { type ResolvedSource, resolveSource } from './following/source.ts';
@@ -28,6 +32,8 @@ export interface ClusterDefinition extends MemberInputs {
   readonly acl: ObservedAcl;
   /** All users, enabled or not. */
   readonly users: readonly UserSetting[];
+  /** The accepted part of `spec.changeCaptures`. */
+  readonly captures: readonly CaptureDefinition[];
   /** The location that the log is archived to; null if there is none. */
   readonly archiveLocation: ResolvedLocation | null;
   /** The database of spec.follow; null if there is none. */
@@ -111,13 +117,25 @@ export function desiredOf(
   const source = resolveOrKeep(running?.source, refusals, (problem) =>
     resolveSource(spec, objects.secrets, problem),
   );
+  const captures = capturesOf(spec, kept, refusals);
   const { name, namespace = 'default' } = metadata;
   const version = group && {
     name: group.metadata.name,
     generation: group.metadata.generation ?? 1,
   };
   return {
-    definition: { name, namespace, spec, acl, users, ...keys, archiveLocation, source, inactive },
+    definition: {
+      name,
+      namespace,
+      spec,
+      acl,
+      users,
+      captures,
+      ...keys,
+      archiveLocation,
+      source,
+      inactive,
+    },
     refusals,
     parameterGroup: invalid.size === 0 ? version : status?.parameterGroup,
   };
@@ -133,6 +151,23 @@ function resolveOrKeep<T>(
   const resolved = resolve((text) => problems.add(text));
   for (const message of problems) refusals.push({ reason: 'Invalid', message });
   return problems.size === 0 ? resolved : (applied ?? null);
+}
+
+function capturesOf(
+  spec: MemoryClusterSpec,
+  kept: Settings | null,
+  refusals: Refusal[],
+): readonly CaptureDefinition[] {
+  const resources = dataResources({ ...spec, nodeType: '' }, {});
+  const limitBytes = 'refused' in resources ? 0 : (parseQuantity(resources.limits.memory) ?? 0);
+  const memoryBytes = keyMemoryFor(limitBytes, spec);
+  const { captures, errors } = decideCaptures(
+    spec.changeCaptures,
+    kept?.captures ?? [],
+    memoryBytes,
+  );
+  for (const message of errors) refusals.push({ reason: 'CaptureRefused', message });
+  return captures;
 }
 
 function engineVersionOf(

@@ -375,6 +375,7 @@ export class Reconciler {
       state.now.settings,
       shards,
       hasTokenUser(definition.users) ? tokenTrust() : null,
+      definition.captures,
     );
     if (changed) state.change({ settings });
     return settings;

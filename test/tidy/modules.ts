@@ -1,8 +1,10 @@
 /** Lists the modules of `src` with their permitted imports, which imports.test.ts enforces. */
+import { CONTROL_MODULES } from './control-modules.ts';
 import { type Module, NODE_MODULES } from './node-modules.ts';
 
 export const MODULES: Record<string, Module> = {
   ...NODE_MODULES,
+  ...CONTROL_MODULES,
   'src/api': { pure: true, may: ['#base'] },
   'src/backup/archive': {
     pure: false,
@@ -188,79 +190,6 @@ export const MODULES: Record<string, Module> = {
       'yaml',
     ],
   },
-  'src/control/access': {
-    pure: true,
-    may: [
-      '#api',
-      '#control/resources',
-      '#control/status',
-      '#control/topology',
-      '#protocol/acl',
-      '#protocol/admin',
-    ],
-  },
-  'src/control/groups': {
-    pure: true,
-    may: ['#api', '#control/status', '#control/topology', '#protocol/config'],
-  },
-  'src/control/pki': { pure: false, may: ['#base', 'node:', '@peculiar/x509', 'reflect-metadata'] },
-  'src/control/resources': {
-    pure: true,
-    may: [
-      '#api',
-      '#base',
-      '#control/tiering/volume.ts',
-      '#control/topology',
-      '#protocol/backup',
-      '#protocol/config',
-      '#protocol/replicator',
-    ],
-  },
-  'src/control/safety': {
-    pure: true,
-    may: ['#api', '#base', '#control/topology', '#protocol/admin'],
-  },
-  'src/control/shards': {
-    pure: false,
-    may: [
-      '#api',
-      '#base',
-      '#clients/admin',
-      '#control/resources',
-      '#control/status',
-      '#control/topology',
-      '#kube',
-      '#protocol/admin',
-    ],
-  },
-  'src/control/snapshot': {
-    pure: false,
-    may: [
-      '#api',
-      '#base',
-      '#control/resources',
-      '#control/status',
-      '#control/tiering',
-      '#control/topology',
-      '#kube',
-      '#protocol/auth',
-      '#protocol/backup',
-      '#protocol/config/budget.ts',
-    ],
-  },
-  'src/control/status': { pure: true, may: ['#api', '#control/topology', '#protocol/admin'] },
-  'src/control/tiering': { pure: true, may: ['#api', '#control/resources', '#protocol/config'] },
-  'src/control/topology': {
-    pure: true,
-    may: [
-      '#api',
-      '#base',
-      '#protocol/admin/wire.ts',
-      '#protocol/backup',
-      '#protocol/replicator',
-      '#storage/following',
-    ],
-  },
   'src/copy': {
     pure: false,
     may: [
@@ -268,6 +197,7 @@ export const MODULES: Record<string, Module> = {
       '#clients/redis',
       '#engine/commands/table.ts',
       '#kube/object.ts',
+      '#protocol/capture',
       '#storage/data/stream/delivery.ts',
       '#management',
       '#service/retry',
@@ -302,6 +232,8 @@ export const MODULES: Record<string, Module> = {
     may: [
       '#api',
       '#base',
+      '#control/capture',
+      '#protocol/capture',
       '#clients/admin',
       '#clients/companion',
       '#control/access',
@@ -380,6 +312,8 @@ export const MODULES: Record<string, Module> = {
     may: [
       '#api',
       '#base',
+      '#control/capture',
+      '#protocol/capture',
       '#clients/admin',
       '#clients/companion',
       '#control/access',

@@ -17,6 +17,8 @@ const DESCRIPTIONS: ReadonlyMap<string, string> = new Map([
   ['[a-zA-Z0-9][-._a-zA-Z0-9]*', 'a letter or digit followed by letters, digits, `-`, `_` and `.`'],
   ['[_a-zA-Z][_a-zA-Z0-9]*', 'a letter or `_` followed by letters, digits and `_`'],
   ['[a-z0-9]+', 'lowercase letters and digits'],
+  ['[a-z0-9]([-a-z0-9]{0,38}[a-z0-9])?', 'DNS label'],
+  ['[-._:a-zA-Z0-9]+', 'letters, digits, `-`, `_`, `.` and `:`'],
   ['[a-z0-9][-a-z0-9]*[a-z0-9]', 'lowercase letters, digits and inner `-`'],
   ['[-a-zA-Z0-9]*', 'letters, digits and `-`'],
   ['[-*a-zA-Z0-9.:]+', 'letters, digits, `-`, `.`, `:` and `*`'],

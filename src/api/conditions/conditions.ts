@@ -5,6 +5,7 @@
 import type { ConditionValue } from '#api/schema/blocks.ts';
 import { ARCHIVE_HEALTHY } from './archive.ts';
 import { BACKUP_HEALTHY } from './backups.ts';
+import { CAPTURES_HEALTHY } from './captures.ts';
 import { FOLLOWING } from './following.ts';
 import { TLS_READY } from './tls.ts';
 import { EXTERNAL_READY } from './external.ts';
@@ -95,6 +96,10 @@ export const CLUSTER_CONDITIONS = {
       CapacityRefused: [
         'The capacity of data tiering needs more memory or larger volumes, or is out of range.',
         'Set the fields in the message, or choose another capacity.',
+      ],
+      CaptureRefused: [
+        'A size in `changeCaptures` is out of range, or the captures need more than half of the memory for keys and values.',
+        'Correct the field in the message. Until then, the applied definitions stay.',
       ],
       AdoptionRefused: [
         '`storage.adoptClusterId` does not match the existing claims.',
@@ -282,6 +287,7 @@ export const CLUSTER_CONDITIONS = {
     },
   },
   TokenLoginReady: TOKEN_LOGIN_READY,
+  CapturesHealthy: CAPTURES_HEALTHY,
   ParameterGroupSynced: PARAMETER_GROUP_SYNCED,
   TLSReady: TLS_READY,
   ExternalReady: EXTERNAL_READY,

@@ -90,6 +90,7 @@ test('a minimal cluster gets every documented default', () => {
           "secretName": "",
         },
       },
+      "changeCaptures": [],
       "clusterMode": true,
       "deletionProtection": false,
       "description": "",

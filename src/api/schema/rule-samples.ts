@@ -5,6 +5,7 @@
  */
 import { FOLLOW_SAMPLES } from './follow-samples.ts';
 import { RECOVERY_SAMPLES } from './recovery-samples.ts';
+import { CAPTURE_SAMPLES } from './capture-samples.ts';
 import { TIERING_SAMPLES } from './tiering-samples.ts';
 import { BUCKET, CLAIM, type RuleSample, type Spec, VALID_SAMPLES } from './valid-samples.ts';
 
@@ -434,6 +435,7 @@ export const RULE_SAMPLES: readonly RuleSample[] = [
   ...RECOVERY_SAMPLES,
   ...FOLLOW_SAMPLES,
   ...TIERING_SAMPLES,
+  ...CAPTURE_SAMPLES,
 ];
 
 function cluster(title: string, spec: Spec, refusedBy: string, field: string): RuleSample {

@@ -176,6 +176,18 @@ export function residentBytesFor(memoryLimitBytes: number, capacityBytes: number
   return wideMaxmemory(bytes) ?? Math.min(bytes, maxDataBytes(8));
 }
 
+/** Returns the memory for keys and values at this memory limit: maxmemory, or with data tiering the resident limit. */
+export function keyMemoryFor(
+  memoryLimitBytes: number,
+  spec: Pick<MemoryClusterSpec, 'dataTiering' | 'storage' | 'transactionLog'>,
+  hasWideUnits = true,
+): number {
+  const capacityBytes = capacityBytesOf(spec);
+  return capacityBytes > 0
+    ? residentBytesFor(memoryLimitBytes, capacityBytes)
+    : planMemory(memoryLimitBytes, smallestStorageBytes(spec), hasWideUnits).maxmemoryBytes;
+}
+
 /** Returns the volume size that every voter needs with data tiering. The log must outlast a slow snapshot. */
 export function tieredStorageBytes(capacityBytes: number): number {
   return 3 * capacityBytes + LOG_BUDGET_BYTES;

@@ -20,7 +20,7 @@ export interface SlotOwnership {
 }
 
 export interface ClusterFacts extends SlotOwnership {
-  readonly spec: Pick<MemoryClusterSpec, 'aclName' | 'suspend'>;
+  readonly spec: Pick<MemoryClusterSpec, 'aclName' | 'changeCaptures' | 'suspend'>;
   /** The object's current status; undefined before the first one is written. */
   readonly previous: MemoryClusterStatus | undefined;
   /** True if the cluster has served before, so a missing shard is an outage and not a creation in progress. */

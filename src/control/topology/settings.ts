@@ -1,9 +1,11 @@
 /**
- * Computes the desired settings of the members: the users of the ACL and the parameters, with a revision that only
- * increases. The caller stores them before it sends them to any shard, so every shard gets the same content for the
- * same revision, even if the operator is killed. The functions are pure, and both the operator and local mode use them.
+ * Computes the desired settings of the members: the users of the ACL, the parameters and the change captures, with a
+ * revision that only increases. The caller stores them before it sends them to any shard, so every shard gets the same
+ * content for the same revision, even if the operator is killed. The functions are pure, and both the operator and
+ * local mode use them.
  */
 import type { MemberStatus, Settings, TokenTrust, UserSetting } from '#protocol/admin/wire.ts';
+import type { CaptureDefinition } from '#protocol/capture/definition.ts';
 import type { ShardView } from './shard.ts';
 
 /** An existing User and its setting. */
@@ -47,7 +49,10 @@ const DISABLED_DEFAULT_USER: UserSetting = {
 /** Parameter values by name, sorted by name. */
 export type Parameters = Settings['parameters'];
 
-type AppliedSettings = Pick<MemberStatus, 'settingsRevision' | 'hasTokenTrust'>;
+type AppliedSettings = Pick<
+  MemberStatus,
+  'settingsRevision' | 'hasTokenTrust' | 'captures' | 'isAsync'
+>;
 
 export interface SettingsDecision {
   readonly settings: Settings;
@@ -65,6 +70,7 @@ export function settingsFor(
   kept: Settings | null,
   shards: readonly Pick<ShardView, 'formation' | 'members'>[],
   trust: TokenTrust | null = null,
+  captures: readonly CaptureDefinition[] = [],
 ): SettingsDecision {
   const newestOf = (some: readonly Pick<ShardView, 'members'>[]): number => {
     const members = some.flatMap((shard) => shard.members);
@@ -73,33 +79,50 @@ export function settingsFor(
   const takenOver = newestOf(shards.filter(({ formation }) => formation.step === 'record'));
   const needsNewRevision =
     kept !== null &&
-    (kept.revision <= takenOver || shards.some((shard) => hasReplicaWithoutKeys(shard, kept)));
+    (kept.revision <= takenOver || shards.some((shard) => hasReplicaWithoutFields(shard, kept)));
   const known = needsNewRevision ? { ...kept, revision: 0 } : kept;
-  return decideSettings(acl, known, newestOf(shards), parameters, trust);
+  // An async member that became the primary would omit events from a capture that has started.
+  const startable = captures.filter(
+    ({ name }) => !hasAsyncMember(shards) || kept?.captures?.some((one) => one.name === name),
+  );
+  return decideSettings(acl, known, newestOf(shards), parameters, trust, startable);
+}
+
+export function hasAsyncMember(shards: readonly Pick<ShardView, 'members'>[]): boolean {
+  return shards.some(({ members }) =>
+    members.some(({ status }) => status?.kind === 'data' && status.isAsync === true),
+  );
 }
 
 /** True if the member has not applied `settings` yet. The primary receives them, and replicas get them from the log. */
 export function lacksSettings(status: AppliedSettings, settings: Settings): boolean {
-  return status.settingsRevision < settings.revision || hasDroppedKeys(status, settings);
+  return status.settingsRevision < settings.revision || hasDroppedFields(status, settings);
 }
 
-/** True if the member applied `settings` before its upgrade to a version with token login. */
-function hasDroppedKeys(
-  { settingsRevision, hasTokenTrust }: AppliedSettings,
-  { revision, tokenTrust }: Settings,
+/** True if the member applied `settings` before its upgrade to a version with token login or change capture. */
+function hasDroppedFields(
+  status: AppliedSettings,
+  { revision, tokenTrust, captures }: Settings,
 ): boolean {
-  return settingsRevision === revision && tokenTrust !== undefined && hasTokenTrust === false;
+  const lacksKeys = tokenTrust !== undefined && status.hasTokenTrust === false;
+  // A member with async durability reports no captures even if its settings have them.
+  const lacksCaptures =
+    captures !== undefined && status.captures?.length === 0 && status.isAsync !== true;
+  return status.settingsRevision === revision && (lacksKeys || lacksCaptures);
 }
 
-/** A primary accepts a revision again only if it lacks the keys itself, so such a replica needs a new revision. */
-function hasReplicaWithoutKeys(
+/** A primary accepts a revision again only if it lacks the fields itself, so such a replica needs a new revision. */
+function hasReplicaWithoutFields(
   { members }: Pick<ShardView, 'members'>,
   settings: Settings,
 ): boolean {
   const statuses = members.flatMap(({ status }) => status ?? []);
+  const hasFields = (status: MemberStatus): boolean =>
+    (settings.tokenTrust === undefined || status.hasTokenTrust === true) &&
+    (settings.captures === undefined || (status.captures ?? []).length > 0);
   return (
-    statuses.some(({ role, hasTokenTrust }) => role === 'primary' && hasTokenTrust === true) &&
-    statuses.some((status) => status.role === 'replica' && hasDroppedKeys(status, settings))
+    statuses.some((status) => status.role === 'primary' && hasFields(status)) &&
+    statuses.some((status) => status.role === 'replica' && hasDroppedFields(status, settings))
   );
 }
 
@@ -116,6 +139,7 @@ export function decideSettings(
   newestRevision: number,
   parameters: Parameters = {},
   trust: TokenTrust | null = null,
+  captures: readonly CaptureDefinition[] = [],
 ): SettingsDecision {
   const users = desiredUsers(acl, kept);
   const tokenTrust = hasTokenUser(users) ? (trust ?? kept?.tokenTrust) : undefined;
@@ -125,6 +149,7 @@ export function decideSettings(
     sameUsers(kept.users, users) &&
     users.every(({ name, uid }) => (uidIn(kept, name) ?? uid) === uid) &&
     JSON.stringify(kept.tokenTrust) === JSON.stringify(tokenTrust) &&
+    JSON.stringify(kept.captures ?? []) === JSON.stringify(captures) &&
     JSON.stringify(kept.parameters) === JSON.stringify(parameters);
   if (asApplied && users.every((user) => uidIn(kept, user.name) === user.uid)) {
     return { settings: kept, changed: false };
@@ -132,7 +157,8 @@ export function decideSettings(
   // Settings that were stored without uids get them without a new revision.
   const revision = asApplied ? kept.revision : Math.max(kept?.revision ?? 0, newestRevision) + 1;
   const tokens = tokenTrust === undefined ? {} : { tokenTrust };
-  return { settings: { revision, users, parameters, ...tokens }, changed: true };
+  const feeds = captures.length === 0 ? {} : { captures };
+  return { settings: { revision, users, parameters, ...tokens, ...feeds }, changed: true };
 }
 
 /** True if one of the users logs in with tokens. */

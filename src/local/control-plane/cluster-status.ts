@@ -3,6 +3,7 @@ import { type CLUSTER_CONDITIONS, mergeConditions } from '#api/conditions/condit
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
 import { truncatedList } from '#api/truncated-list.ts';
+import { capturesHealthy } from '#control/capture/condition.ts';
 import { dataResources } from '#control/resources/memory.ts';
 import {
   aclSynced,
@@ -218,6 +219,7 @@ function memberConditions(
     // The observation may predate a change of the users.
     aclSynced(current === null ? { ...facts, appliedRevision: -1 } : facts),
     membersReachable(facts),
+    ...capturesHealthy(facts),
   ];
 }
 
@@ -233,7 +235,7 @@ function factsOf(
   );
   return {
     ...ownership,
-    spec: { aclName: definition.spec.aclName, suspend: false },
+    spec: { ...definition.spec, suspend: false },
     previous: object.status,
     hasServed: true,
     restoring: null,

@@ -1423,6 +1423,100 @@ spec:
                                   type: string
                                   maxLength: 253
                                   pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                changeCaptures:
+                  description: Durable feeds of changes, which clients read as streams. They require durability sync.
+                  type: array
+                  maxItems: 8
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys:
+                    - name
+                  items:
+                    description: A feed of changes.
+                    type: object
+                    required:
+                      - name
+                    properties:
+                      name:
+                        description: The name of the capture. Its streams are __changes__:NAME:0, __changes__:NAME:1 and so on, in database 0.
+                        type: string
+                        minLength: 1
+                        maxLength: 40
+                        pattern: ^[a-z0-9]([-a-z0-9]{0,38}[a-z0-9])?$
+                      prefixes:
+                        description: The keys to capture, in all databases. If empty, all keys are captured.
+                        type: array
+                        maxItems: 64
+                        x-kubernetes-list-type: set
+                        items:
+                          description: The literal start of a key, not a pattern.
+                          type: string
+                          minLength: 1
+                          maxLength: 256
+                      ops:
+                        description: The changes to capture. If empty, all changes are captured.
+                        type: array
+                        maxItems: 4
+                        x-kubernetes-list-type: set
+                        items:
+                          description: A kind of change.
+                          type: string
+                          enum:
+                            - set
+                            - del
+                            - expired
+                            - evicted
+                      values:
+                        description: "The values in events. New: the value after a write. Old: the last value of a deleted, expired or evicted key."
+                        type: string
+                        enum:
+                          - None
+                          - New
+                          - Old
+                          - Both
+                        default: Both
+                      groups:
+                        description: The consumer groups that exist from the first event on. A stream keeps an event until all of its groups have acknowledged it.
+                        type: array
+                        maxItems: 16
+                        x-kubernetes-list-type: set
+                        items:
+                          description: The name of a group.
+                          type: string
+                          minLength: 1
+                          maxLength: 64
+                          pattern: ^[-._:a-zA-Z0-9]+$
+                      partitions:
+                        description: The number of streams. The partition of a key is its slot modulo this number. Cannot be changed.
+                        type: integer
+                        format: int64
+                        minimum: 1
+                        maximum: 64
+                        default: 1
+                      maxBytes:
+                        description: The memory that each shard reserves for the backlog, within maxmemory. At least 1Mi for each partition. All captures together can use half of the memory for keys and values.
+                        anyOf:
+                          - type: integer
+                          - type: string
+                        x-kubernetes-int-or-string: true
+                        pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
+                        maxLength: 32
+                        default: 32Mi
+                      maxValueBytes:
+                        description: The largest value that an event contains. At most 1Mi.
+                        anyOf:
+                          - type: integer
+                          - type: string
+                        x-kubernetes-int-or-string: true
+                        pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
+                        maxLength: 32
+                        default: 16Ki
+                      whenFull:
+                        description: "The response to a full backlog. Gap: append a gap event and discard events until half of the space is free. Refuse: reject writes to captured keys with OOM."
+                        type: string
+                        enum:
+                          - Gap
+                          - Refuse
+                        default: Gap
                 image:
                   description: The container image of the members. Defaults to the image pinned in status.effective.image.
                   type: string
@@ -1965,6 +2059,12 @@ spec:
                 - rule: "has(self.dataTiering) == has(oldSelf.dataTiering) || (has(self.nodeType) ? self.nodeType : '') != '' || (has(oldSelf.nodeType) ? oldSelf.nodeType : '') != ''"
                   message: "dataTiering cannot be added or removed: restore a snapshot into a new cluster, or create a standby"
                   fieldPath: .dataTiering
+                - rule: "!has(self.changeCaptures) || size(self.changeCaptures) == 0 || self.durability == 'sync'"
+                  message: changeCaptures requires durability sync, because a consumer must not read a write that is lost later
+                  fieldPath: .changeCaptures
+                - rule: "!has(self.changeCaptures) || !has(oldSelf.changeCaptures) || self.changeCaptures.all(one, oldSelf.changeCaptures.all(old, old.name != one.name || old.partitions == one.partitions))"
+                  message: "the partitions of a capture cannot be changed: add a capture with another name"
+                  fieldPath: .changeCaptures
                 - rule: "!has(oldSelf.port) || (has(self.port) && self.port == oldSelf.port)"
                   message: port cannot be changed
                   fieldPath: .port

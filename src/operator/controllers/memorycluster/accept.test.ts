@@ -28,6 +28,7 @@ const REFUSED: readonly [string, object, string][] = [
   ],
   ['an invalid address', { tls: { extraNames: ['10.0.0.256'] } }, 'NameInvalid'],
   ['an invalid parameter', { parameters: { timeout: 'soon' } }, 'ParameterInvalid'],
+  ['an oversized capture', { changeCaptures: [{ name: 'a', maxBytes: '1Ti' }] }, 'CaptureRefused'],
   ['a window that is too short', { snapshotWindow: '03:00-03:30' }, 'WindowTooShort'],
 ];
 

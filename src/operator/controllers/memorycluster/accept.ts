@@ -11,15 +11,15 @@ import { parseQuantity } from '#api/schema/quantity.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import { fieldAt, isRecord, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
+import type { CaptureDefinition } from '#protocol/capture/definition.ts';
+import { decideCaptures, whyCapturesDoNotFit } from '#control/capture/decide.ts';
 import { splitNames } from '#control/resources/certificate-names.ts';
 import { ENCRYPTION_VOLUME } from '#control/resources/member.ts';
 import {
   capacityBytesOf,
   dataResources,
+  keyMemoryFor,
   logResources,
-  planMemory,
-  residentBytesFor,
-  smallestStorageBytes,
 } from '#control/resources/memory.ts';
 import type { ContainerResources } from '#control/resources/memory.ts';
 import { whyTooSmall, whyTooSmallForIneligible } from '#control/topology/capacity.ts';
@@ -58,6 +58,8 @@ export interface DesiredState extends ImageDecision {
   /** The spec, with its groups resolved and each rejected field reset to its previous value. */
   readonly spec: MemoryClusterSpec;
   readonly groupValues: GroupValues;
+  /** Use these instead of `spec.changeCaptures`, which may contain rejected definitions. */
+  readonly captures: readonly CaptureDefinition[];
   /** A weekly window. */
   readonly maintenanceWindow: string;
   readonly zoneSpread: ZoneSpread;
@@ -127,10 +129,23 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
     ...spec,
     ...patch,
   });
-  refusals.push(...tooSmall);
+  const { captures, errors } = decideCaptures(
+    spec.changeCaptures,
+    observed.settings?.captures ?? [],
+    keyMemoryFor(
+      bytesOf(resources.data.limits.memory),
+      { ...spec, ...patch },
+      hasWideUnits(observed),
+    ),
+  );
+  refusals.push(
+    ...tooSmall,
+    ...errors.map((message) => ({ reason: 'CaptureRefused', message }) as const),
+  );
   return {
     spec: { ...spec, ...patch },
     groupValues: groups.values,
+    captures,
     image,
     fallbackImage,
     maintenanceWindow: decideWindow(observed, built, spec),
@@ -325,11 +340,13 @@ function whyMemoryCannotChange(
   if (ofCapacity !== '') return `${stays}: ${ofCapacity}`;
   if (bytesOf(limits.memory) >= bytesOf(before)) return '';
   const [is, was] = [limits.memory, before].map((limit) =>
-    capacityBytes > 0
-      ? residentBytesFor(bytesOf(limit), capacityBytes)
-      : planMemory(bytesOf(limit), smallestStorageBytes(spec), hasWideUnits(observed))
-          .maxmemoryBytes,
+    keyMemoryFor(bytesOf(limit), spec, hasWideUnits(observed)),
   );
+  const ofCaptures = whyCapturesDoNotFit(
+    decideCaptures(spec.changeCaptures, observed.settings?.captures ?? [], was).captures,
+    is,
+  );
+  if (ofCaptures !== '') return `${stays}: ${ofCaptures}`;
   const policy = spec.parameters['maxmemory-policy'] ?? '';
   if (policy.startsWith('allkeys-') && !narrowsUnit(observed, is)) return '';
   const unmeasured = [...observed.records.keys()].filter(

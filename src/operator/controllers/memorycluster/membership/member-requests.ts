@@ -119,6 +119,7 @@ export function planSettings(view: ClusterView): SettingsPlan {
     observed.settings,
     shards,
     signer && { ...signer, audience: tokenAudience(namespace, clusterName), clusterName },
+    view.intent.captures,
   );
   const applied = appliedRevision(view.settled, observed.previous);
   if (changed) {

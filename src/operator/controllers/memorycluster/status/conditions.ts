@@ -9,6 +9,7 @@ import type { ArchiveHealth } from '#control/topology/archive-status.ts';
 import { needsIntervention } from '#control/topology/following/condition.ts';
 import type { FollowPlan } from '#control/topology/following/plan.ts';
 import { describeForeign } from '#control/topology/formation.ts';
+import { capturesHealthy } from '#control/capture/condition.ts';
 import {
   aclSynced,
   membersReachable,
@@ -118,6 +119,7 @@ export function evaluateConditions(findings: Findings, now: string): readonly Cl
     restartable(view),
     aclSynced(facts),
     tokenLoginReady(view, findings.settings),
+    ...capturesHealthy(facts),
     parameterGroupSynced(view, findings.settings),
     { type: 'TLSReady', ...tlsReady(view, findings.rotation, now) },
     externalReady(view),

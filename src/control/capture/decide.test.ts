@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest';
+import { Prng } from '#base/prng.ts';
+import { decideCaptures } from './decide.ts';
+
+const MIB = 2 ** 20;
+const ORDERS = {
+  name: 'orders',
+  prefixes: [],
+  ops: [],
+  values: 'Both',
+  groups: [],
+  partitions: 1,
+  maxBytes: '32Mi',
+  maxValueBytes: '16Ki',
+  whenFull: 'Gap',
+} as const;
+
+test.each([
+  [
+    { maxBytes: '3Mi', partitions: 4 },
+    /^changeCaptures\[orders\]\.maxBytes is 3Mi, .* at least 4Mi/,
+  ],
+  [{ maxValueBytes: '2Mi' }, /^changeCaptures\[orders\]\.maxValueBytes is 2Mi, .* 1Mi/],
+  [{ maxBytes: '101Mi' }, /^changeCaptures: .* 101Mi, .* half of the 200Mi/],
+])('%o is rejected with the field and the reason', (change, message) => {
+  const { captures, errors } = decideCaptures([{ ...ORDERS, ...change }], [], 200 * MIB);
+  expect(captures).toEqual([]);
+  expect(errors).toEqual([expect.stringMatching(message)]);
+});
+
+test('the order of prefixes, ops and groups does not change the definition', () => {
+  const one = { ...ORDERS, prefixes: ['a', 'b'], ops: ['set', 'del'], groups: ['x', 'y'] } as const;
+  const other = {
+    ...ORDERS,
+    prefixes: ['b', 'a'],
+    ops: ['del', 'set'],
+    groups: ['y', 'x'],
+  } as const;
+  expect(decideCaptures([one], [], Infinity)).toEqual(decideCaptures([other], [], Infinity));
+});
+
+const seed = Math.floor(Math.random() * 2 ** 31);
+
+test(`after any series of specs, the captures fit, and only the spec removes one (seed ${seed})`, () => {
+  const random = new Prng(seed);
+  let applied = decideCaptures([], [], 200 * MIB).captures;
+  for (let step = 0; step < 2000; step++) {
+    const asked = ['a', 'b', 'c']
+      .filter(() => random.below(4) > 0)
+      .map((name) => ({
+        ...ORDERS,
+        name,
+        maxBytes: `${random.below(70_000)}Ki`,
+        maxValueBytes: `${random.below(1200)}Ki`,
+      }));
+    const { captures, errors } = decideCaptures(asked, applied, 200 * MIB);
+    const names = captures.map(({ name }) => name);
+    expect(captures.reduce((sum, { maxBytes }) => sum + maxBytes, 0)).toBeLessThanOrEqual(
+      100 * MIB,
+    );
+    for (const { name } of applied)
+      expect(names.includes(name)).toBe(asked.some((one) => one.name === name));
+    expect(errors.length > 0 || names.length === asked.length).toBe(true);
+    applied = captures;
+  }
+});
