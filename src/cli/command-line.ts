@@ -4,6 +4,7 @@ import { applyNow } from '#cli/commands/apply-now.ts';
 import { backup } from '#cli/commands/backup.ts';
 import { connect } from '#cli/commands/connect.ts';
 import { webConsole } from '#cli/commands/console.ts';
+import { capture } from '#cli/commands/copy/capture.ts';
 import { compare } from '#cli/commands/copy/compare.ts';
 import { copy } from '#cli/commands/copy/copy.ts';
 import { failover } from '#cli/commands/failover.ts';
@@ -56,6 +57,7 @@ export const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['demote', demote],
   ['copy', copy],
   ['compare', compare],
+  ['capture', capture],
   ['rebuild', rebuild],
   ['apply-now', applyNow],
   ['rotate-ca', rotateCa],

@@ -4,10 +4,8 @@ import type { Client, Key } from './client/client.ts';
 import type { Connection } from '#clients/redis/connection.ts';
 import { logIn } from '#clients/redis/endpoint.ts';
 import { orNull } from '#clients/redis/errors.ts';
-import { PAGE_KEYS } from './scan.ts';
+import { Backlog, idOf } from './backlog.ts';
 
-const MAX_BACKLOG_BYTES = 64 * 1024 * 1024;
-const ENTRY_OVERHEAD_BYTES = 150;
 const PING_TIMEOUT_MS = 10_000;
 const CHANNEL = /^__key(space|event)@(\d+)__:(.*)$/s;
 const CONSEQUENCE = 'the final comparison will copy the changes that were missed';
@@ -21,8 +19,7 @@ export class Changes {
   readonly #onPong = new WeakMap<Connection, () => void>();
   /** The hash whose fields expired in the last notification of each primary. */
   readonly #expiringHashes = new Map<string, string>();
-  readonly #backlog = new Map<string, Key>();
-  #backlogBytes = 0;
+  readonly #backlog = new Backlog();
 
   constructor(source: Client, warn: (message: string) => void) {
     this.#source = source;
@@ -34,7 +31,7 @@ export class Changes {
   }
 
   /** Subscribes to each primary that has no subscription. */
-  async subscribe(): Promise<void> {
+  async receive(): Promise<void> {
     for (const { address } of this.#source.topology.primaries) {
       if (this.#subscribers.has(address)) continue;
       await this.#checkSetting(address);
@@ -64,12 +61,7 @@ export class Changes {
 
   /** Removes and returns the oldest changed keys. */
   take(): Key[] {
-    const oldest = this.#backlog.entries().take(PAGE_KEYS).toArray();
-    for (const [id] of oldest) {
-      this.#backlog.delete(id);
-      this.#backlogBytes -= id.length + ENTRY_OVERHEAD_BYTES;
-    }
-    return oldest.map(([, key]) => key);
+    return this.#backlog.take();
   }
 
   close(): void {
@@ -105,19 +97,14 @@ export class Changes {
     const [name, event] = form === 'space' ? [suffix, message] : [message, suffix];
     // A read of an absent key must not delete the target's key of that name.
     if (event === 'keymiss') return;
-    const id = `${database}/${name}`;
+    const key = { database: Number(database), name };
+    const id = idOf(key);
     // The expiry of a hash's last field also sends `del`.
     const isEmptied = event === 'del' && this.#expiringHashes.get(address) === id;
     if (!isEmptied) this.#expiringHashes.set(address, event === 'hexpired' ? id : '');
     if (!isEmptied && !event.endsWith('expired')) this.writeCount++;
-    if (this.#backlog.has(id)) return;
-    if (this.#backlogBytes > MAX_BACKLOG_BYTES) {
+    if (!this.#backlog.isFull) this.#backlog.add(key);
+    else if (!this.#backlog.has(key))
       this.#warn(`the source changes faster than it is copied; ${CONSEQUENCE}`);
-      return;
-    }
-    // A substring would keep the whole received chunk in memory.
-    const detached = Buffer.from(name, 'latin1').toString('latin1');
-    this.#backlog.set(`${database}/${detached}`, { database: Number(database), name: detached });
-    this.#backlogBytes += id.length + ENTRY_OVERHEAD_BYTES;
   }
 }

@@ -57,7 +57,7 @@ export interface CompareOptions {
   readonly ownsTarget?: boolean;
 }
 
-interface Observation {
+export interface Observation {
   readonly layout: string;
   readonly source: Activity;
   readonly target: Activity;
@@ -73,19 +73,14 @@ export function compareEndpoints(
   return withSides(source, target, (sides) => compareSides(sides, options));
 }
 
+export function emptyComparison(): Comparison {
+  return { keys: 0, missing: 0, different: 0, extra: 0, examples: [], disturbances: [] };
+}
+
 export async function compareSides(sides: Sides, options: CompareOptions): Promise<Comparison> {
-  const result: Comparison = {
-    keys: 0,
-    missing: 0,
-    different: 0,
-    extra: 0,
-    examples: [],
-    disturbances: [],
-  };
+  const result = emptyComparison();
   const before = await observe(sides);
-  for (const [name, difference] of await retrying(sides, () => compareLibraries(sides)))
-    record(result, difference, `function library ${quote(name)}`);
-  if (options.skipsIndexes !== true) await compareSearch(sides, options, result);
+  await compareDefinitions(sides, options, result);
   const hasRepaired = await compareKeys(sides, options, result);
   // Without command statistics, repairs are indistinguishable from the writes of other clients.
   if (hasRepaired && before.target.writes === null) {
@@ -98,6 +93,19 @@ export async function compareSides(sides: Sides, options: CompareOptions): Promi
       'slots moved during the comparison, so it may have skipped keys: run it again',
     );
   }
+  const ofTarget = targetDisturbances(before, after, options);
+  result.disturbances.push(
+    ...disturbancesOf('source', before.source, after.source, (writes) => writes),
+    ...ofTarget,
+  );
+  return result;
+}
+
+export function targetDisturbances(
+  before: Observation,
+  after: Observation,
+  options: CompareOptions,
+): string[] {
   if (lostPrimary(before.targetPrimaries, after.targetPrimaries) !== undefined) {
     throw new CopyError(
       'the target restarted, was replaced or became a replica during the comparison: run the command again',
@@ -107,18 +115,18 @@ export async function compareSides(sides: Sides, options: CompareOptions): Promi
     options.ownsTarget === true
       ? callsBeyond(writes, callsBeyond(after.sent, before.sent))
       : Object.fromEntries(Object.entries(writes).filter(([name]) => FLUSHES.includes(name)));
-  result.disturbances.push(
-    ...disturbancesOf('source', before.source, after.source, (writes) => writes),
-    ...disturbancesOf('target', before.target, after.target, foreign),
-  );
-  return result;
+  return disturbancesOf('target', before.target, after.target, foreign);
 }
 
-async function compareSearch(
+/** Compares function libraries and search indexes. */
+export async function compareDefinitions(
   sides: Sides,
-  { onWarning }: CompareOptions,
+  { onWarning, skipsIndexes }: CompareOptions,
   result: Comparison,
 ): Promise<void> {
+  for (const [name, difference] of await retrying(sides, () => compareLibraries(sides)))
+    record(result, difference, `function library ${quote(name)}`);
+  if (skipsIndexes === true) return;
   for (const [name, difference] of await retrying(sides, () => compareIndexes(sides)))
     record(result, difference, `index ${quote(name)}`);
   for (const [name, difference] of await retrying(sides, () =>
@@ -173,7 +181,7 @@ async function compareKeys(
   return hasRepaired;
 }
 
-function observe(sides: Sides): Promise<Observation> {
+export function observe(sides: Sides): Promise<Observation> {
   return retrying(sides, async () => {
     await refreshBoth(sides);
     const clients = [sides.source, sides.target];
@@ -204,15 +212,22 @@ async function differences(
   isExtra: boolean,
   graceMs: number,
 ): Promise<(readonly [Key, Difference])[]> {
+  const found = await differencesOf(workers, keys, graceMs);
+  return found.filter(([, { kind }]) => (kind === 'extra') === isExtra);
+}
+
+export async function differencesOf(
+  workers: Workers,
+  keys: readonly Key[],
+  graceMs: number,
+): Promise<(readonly [Key, Difference])[]> {
   const found = await workers.mapValues(keys, (key, size) =>
     compareKey(transferOf(workers.sides, key, size, graceMs)),
   );
-  return found.flatMap((one, index) =>
-    one === null || (one.kind === 'extra') !== isExtra ? [] : [[keys[index], one] as const],
-  );
+  return found.flatMap((one, index) => (one === null ? [] : [[keys[index], one] as const]));
 }
 
-function record(result: Comparison, difference: Difference, subject: string): void {
+export function record(result: Comparison, difference: Difference, subject: string): void {
   const { kind } = difference;
   result[kind === 'missing' || kind === 'extra' ? kind : 'different']++;
   if (result.examples.length < MAX_EXAMPLES) result.examples.push({ ...difference, subject });

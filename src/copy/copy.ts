@@ -1,9 +1,12 @@
 /**
  * Copies a live source without replication. Notifications can be lost and omit flushes, so they only reduce the work
  * that remains when writes stop. The result rests on the final comparison, which copies every key that still differs.
+ * With a change capture, capture/captured-copy.ts runs that comparison earlier.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Activity, activityOf } from './activity.ts';
+import { CapturedCopy, type CopySteps } from './capture/captured-copy.ts';
+import { CapturedChanges } from './capture/changes.ts';
 import { Changes } from './changes.ts';
 import { type Key, retrying, type Sides, withSides } from './client/client.ts';
 import type { Endpoint } from '#clients/redis/endpoint.ts';
@@ -15,10 +18,10 @@ import { copyLibraries } from './functions.ts';
 import { type GuardOptions, LossError, SourceGuard } from './guard.ts';
 import { copyDictionaries } from './indexes/dictionaries.ts';
 import { copyIndexes } from './indexes/indexes.ts';
-import { Journal } from './journal.ts';
+import { Journal, type SavedState } from './journal.ts';
 import { describeContent, preflight } from './preflight.ts';
 import { type Checkpoint, checkSource, checkTarget } from './resume.ts';
-import { type Cursors, scanKeys } from './scan.ts';
+import { type Cursors, hasKeys, scanKeys } from './scan.ts';
 import { copyKey, isAbsent, transferOf } from './values/key.ts';
 import { stagingKeyOf } from './values/staging.ts';
 import { Workers } from './workers.ts';
@@ -38,6 +41,10 @@ export interface CopyOptions extends GuardOptions {
    */
   readonly existing: 'refuse' | 'replace' | 'mirror';
   readonly skipsIndexes?: boolean;
+  /** The change capture of a Holdfast source, which replaces notifications. */
+  readonly capture?: string;
+  /** With `capture`: the target has the data that the source had at its promotion, so no scan copies it. */
+  readonly sincePromotion?: boolean;
   /** Called after the scan. Changes are copied until it settles. */
   readonly untilWritesStop: () => Promise<void>;
   readonly onProgress: (line: string) => void;
@@ -62,11 +69,12 @@ class Copy {
   readonly #options: CopyOptions;
   readonly #workers: Workers;
   readonly #journal: Journal;
-  readonly #changes: Changes;
+  readonly #changes: Changes | CapturedChanges;
   readonly #guard: SourceGuard;
   readonly #warnings = new Set<string>();
   #refreshedAtMs = performance.now();
   #checkedAtMs = performance.now();
+  #positionsSavedAtMs = -Infinity;
   #targetAtStart: Activity | null = null;
 
   constructor(sides: Sides, options: CopyOptions) {
@@ -75,43 +83,51 @@ class Copy {
     this.#workers = new Workers(sides, options.parallel);
     this.#journal = new Journal(options.stateFile, sides);
     const onWarning = (message: string): void => this.#warn(message);
-    this.#changes = new Changes(sides.source, onWarning);
+    this.#changes =
+      options.capture === undefined
+        ? new Changes(sides.source, onWarning)
+        : new CapturedChanges(sides, options.capture);
     this.#guard = new SourceGuard(sides.source, { ...options, onWarning });
   }
 
   async run(): Promise<CopyResult> {
     const { source, target } = this.#sides;
-    const cursors = await this.#checkStart();
+    const changes = this.#changes;
+    const saved = await this.#checkStart();
+    if (changes instanceof CapturedChanges) await this.#openCapture(changes, saved);
     // A missing permission must not appear only after writes have stopped.
     [, this.#targetAtStart] = await Promise.all([source, target].map(activityOf));
-    if (cursors === null) {
+    if (saved === null) {
       await preflight(this.#sides);
       this.#journal.create();
     }
     let isComplete = false;
     try {
-      if (cursors !== null) await preflight(this.#sides);
+      if (saved !== null) await preflight(this.#sides);
       this.#saveCheckpoint();
       await this.#copyDefinitions();
-      await retrying(this.#sides, () => this.#changes.subscribe());
-      await this.#scan(cursors ?? {});
-      await this.#follow();
-      const result = await this.#finish();
+      await this.#receive();
+      if (this.#options.sincePromotion !== true) await this.#scan(saved?.cursors ?? {});
+      const result = this.#resultOf(
+        changes instanceof Changes
+          ? await this.#finish(changes)
+          : await this.#finishCaptured(changes, saved !== null),
+      );
       ({ isComplete } = result);
       return result;
     } finally {
-      this.#changes.close();
+      if (changes instanceof Changes) changes.close();
       if (isComplete) this.#journal.remove();
       else this.#saveCheckpoint();
     }
   }
 
-  /** Throws if the copy could destroy data. Returns the cursors to resume from, or null for a new copy. */
-  async #checkStart(): Promise<Cursors | null> {
+  /** Throws if the copy could destroy data. Returns the state to resume from, or null for a new copy. */
+  async #checkStart(): Promise<SavedState | null> {
     const { source, target } = this.#sides;
     const { existing, parallel, onProgress } = this.#options;
     const saved = await this.#journal.load();
-    const content = await describeContent(target);
+    const content = await describeContent(this.#sides, target);
     if (saved !== null && content !== null) await this.#checkResumedSource(saved.checkpoint);
     else await this.#checkSource();
     if (content === null) {
@@ -120,7 +136,8 @@ class Copy {
     }
     // FLUSHALL keeps function libraries, so they do not show that the source is intact.
     const isEmpty =
-      source.keyCount === 0 && (target.keyCount > 0 || (await describeContent(source)) === null);
+      !(await hasKeys(this.#sides, source)) &&
+      (target.keyCount > 0 || (await describeContent(this.#sides, source)) === null);
     if (existing === 'mirror' && isEmpty) {
       throw new RefusedError(
         'the source has no keys, so --mirror would delete all data of the target: check the source',
@@ -135,7 +152,13 @@ class Copy {
     if (existing === 'refuse')
       await checkTarget(this.#sides, saved.checkpoint, { parallel, onProgress });
     this.#warn('resuming; the final comparison will copy the changes since the last run');
-    return saved.cursors;
+    return saved;
+  }
+
+  async #openCapture(changes: CapturedChanges, saved: SavedState | null): Promise<void> {
+    const { sincePromotion, onProgress } = this.#options;
+    if (sincePromotion === true) await changes.restartAtPromotion(saved?.positions);
+    else await changes.restart(() => onProgress('waiting for the capture to start again'));
   }
 
   async #checkResumedSource(checkpoint: Checkpoint | null): Promise<void> {
@@ -207,33 +230,62 @@ class Copy {
     await stopping;
   }
 
-  async #finish(): Promise<CopyResult> {
-    const { existing } = this.#options;
-    if (existing !== 'mirror') await this.#deleteStaleKeys();
+  async #finish(changes: Changes): Promise<Omit<CopyResult, 'isComplete'>> {
+    await this.#follow();
+    await this.#deleteStaleKeys();
     await this.#copyDefinitions();
-    await this.#changes.flush();
-    const writesBefore = this.#changes.writeCount;
+    await changes.flush();
+    const writesBefore = changes.writeCount;
+    const comparison = await compareSides(this.#sides, this.#comparisonOptions);
+    await this.#checkSource();
+    await changes.flush();
+    const lateWrites = changes.writeCount - writesBefore;
+    if (lateWrites > 0 && comparison.disturbances.length === 0)
+      comparison.disturbances.push('the source changed during the comparison: stop all writes');
+    return { ...comparison, lateWrites };
+  }
+
+  async #finishCaptured(
+    changes: CapturedChanges,
+    isResumed: boolean,
+  ): Promise<Omit<CopyResult, 'isComplete'>> {
+    const comparison = await new CapturedCopy(changes, {
+      workers: this.#workers,
+      comparison: this.#comparisonOptions,
+      needsAllEvents: this.#options.sincePromotion === true,
+      copyChanges: () => this.#copyChanges(),
+      copyDefinitions: () => this.#copyDefinitions(),
+      deleteStaleKeys: () => this.#deleteStaleKeys(),
+      untilWritesStop: this.#options.untilWritesStop,
+    }).run(isResumed);
+    await this.#checkSource();
+    return { ...comparison, lateWrites: 0 };
+  }
+
+  get #comparisonOptions(): CopySteps['comparison'] {
+    const { existing } = this.#options;
     const repair = (keys: readonly Key[]): Promise<void> => this.#copy(keys);
-    const comparison = await compareSides(this.#sides, {
+    return {
       ...this.#options,
       repair,
       ...(existing === 'mirror' && { repairExtra: repair }),
       ownsTarget: existing !== 'replace',
-    });
-    await this.#checkSource();
-    await this.#changes.flush();
-    const lateWrites = this.#changes.writeCount - writesBefore;
+    };
+  }
+
+  #resultOf(comparison: Omit<CopyResult, 'isComplete'>): CopyResult {
     const { missing, different, extra, disturbances } = comparison;
-    if (lateWrites > 0 && disturbances.length === 0)
-      disturbances.push('the source changed during the comparison: stop all writes');
     if (extra > 0) this.#options.onWarning(EXTRA_KEYS_WARNING);
-    const unexpected = existing === 'replace' ? 0 : extra;
-    const isComplete = missing + different + unexpected + disturbances.length === 0;
-    return { ...comparison, lateWrites, isComplete };
+    const unexpected = this.#options.existing === 'replace' ? 0 : extra;
+    return {
+      ...comparison,
+      isComplete: missing + different + unexpected + disturbances.length === 0,
+    };
   }
 
   /** Deletes the keys that this copy wrote and that the source no longer has. */
   async #deleteStaleKeys(): Promise<void> {
+    if (this.#options.existing === 'mirror') return;
     const { source, target } = this.#sides;
     for await (const { keys = [] } of this.#journal.records()) {
       const stale = await this.#workers.inBatches(keys, (batch) => source.withoutExisting(batch));
@@ -247,7 +299,7 @@ class Copy {
     }
   }
 
-  async #copyChanges(): Promise<void> {
+  async #copyChanges(): Promise<readonly Key[]> {
     const { source, target } = this.#sides;
     if (performance.now() - this.#refreshedAtMs > REFRESH_INTERVAL_MS) {
       await retrying(this.#sides, () => source.refresh());
@@ -255,11 +307,27 @@ class Copy {
       this.#saveCheckpoint();
     }
     if (performance.now() - this.#checkedAtMs > CHECK_INTERVAL_MS) await this.#checkSource();
-    await retrying(this.#sides, () => this.#changes.subscribe());
-    const keys = this.#changes.take();
+    await this.#receive();
+    const keys = this.#changes.take().filter(({ name }) => !source.isReserved(name));
     // Recording only new keys keeps a frequently changed key from growing the file.
     const created = await this.#workers.inBatches(keys, (batch) => target.withoutExisting(batch));
     await this.#copy(keys, created);
+    this.#savePositions();
+    return keys;
+  }
+
+  async #receive(): Promise<void> {
+    await retrying<unknown>(this.#sides, () => this.#changes.receive());
+  }
+
+  /** Lets `--since-promotion` resume after the streams have dropped their first events. */
+  #savePositions(): void {
+    const changes = this.#changes;
+    if (this.#options.sincePromotion !== true || changes instanceof Changes) return;
+    if (changes.size > 0 || changes.interruption !== '') return;
+    if (performance.now() - this.#positionsSavedAtMs < CHECK_INTERVAL_MS) return;
+    this.#journal.append({ positions: changes.positions });
+    this.#positionsSavedAtMs = performance.now();
   }
 
   async #copy(keys: readonly Key[], unrecorded = keys): Promise<void> {

@@ -4,6 +4,7 @@
  */
 import { appendFileSync, createReadStream, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
+import type { Positions } from './capture/changes.ts';
 import type { Key, Sides } from './client/client.ts';
 import { RefusedError } from '#clients/redis/errors.ts';
 import type { Checkpoint } from './resume.ts';
@@ -13,11 +14,14 @@ interface JournalRecord {
   readonly keys?: readonly Key[];
   readonly cursors?: Cursors;
   readonly checkpoint?: Checkpoint;
+  /** The target has all changes up to these events. */
+  readonly positions?: Positions;
 }
 
 export interface SavedState {
   readonly cursors: Cursors;
   readonly checkpoint: Checkpoint | null;
+  readonly positions?: Positions;
 }
 
 export class Journal {
@@ -37,8 +41,7 @@ export class Journal {
   async load(): Promise<SavedState | null> {
     if (!existsSync(this.#file)) return null;
     let state: SavedState = { cursors: {}, checkpoint: null };
-    for await (const { cursors = state.cursors, checkpoint = state.checkpoint } of this.records())
-      state = { cursors, checkpoint };
+    for await (const { keys: _, ...saved } of this.records()) state = { ...state, ...saved };
     return state;
   }
 

@@ -27,7 +27,9 @@ const FLUSH_STATISTICS =
 
 export function sampleOf(infos: readonly string[]): Sample {
   const keysByDatabase: Record<string, number | undefined> = {};
-  for (const [, index, keys] of infos.flatMap((info) => [
+  // A change capture forbids flushes, and the number of its own keys varies.
+  const flushable = infos.filter((info) => !infoField(info, 'change_captures'));
+  for (const [, index, keys] of flushable.flatMap((info) => [
     ...info.matchAll(/^db(\d+):keys=(\d+)/gm),
   ]))
     keysByDatabase[index] = (keysByDatabase[index] ?? 0) + Number(keys);

@@ -21,6 +21,14 @@ export async function* scanKeys(
   }
 }
 
+/** The number of keys in INFO includes those of change captures. */
+export async function hasKeys(sides: Sides, client: Client): Promise<boolean> {
+  if (client.topology.primaries.every(({ captures }) => (captures ?? []).length === 0))
+    return client.keyCount > 0;
+  for await (const keys of scanKeys(sides, client)) if (keys.length > 0) return true;
+  return false;
+}
+
 function nextPages(
   client: Client,
   cursors: Cursors,
@@ -35,7 +43,8 @@ function nextPages(
     scans.map(async ({ address, database, id }) => {
       const command = ['SCAN', cursors[id] ?? '0', 'COUNT', Math.ceil(PAGE_KEYS / scans.length)];
       const [cursor, names] = await client.call<[string, string[]]>(address, database, command);
-      return { id, cursor, keys: [...new Set(names)].map((name) => ({ database, name })) };
+      const ordinary = [...new Set(names)].filter((name) => !client.isReserved(name));
+      return { id, cursor, keys: ordinary.map((name) => ({ database, name })) };
     }),
   );
 }

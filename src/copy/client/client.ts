@@ -7,6 +7,7 @@ import { orNull, RefusedError, ReplyError, TransientError } from '#clients/redis
 import type { Command, Connection, Value } from '#clients/redis/connection.ts';
 import { type Endpoint, logIn } from '#clients/redis/endpoint.ts';
 import { CopyError, NoDatabaseError } from '#copy/errors.ts';
+import { isCaptureKey } from '#protocol/capture/names.ts';
 import { retry } from '#service/retry/retry.ts';
 import { continues, historyOf, lostPrimary } from './history.ts';
 import { Refusal } from '#clients/redis/reply-parser.ts';
@@ -34,6 +35,8 @@ export class Client {
   topology: Topology;
   /** Increases when a refresh finds other processes as primaries. */
   generation = 0;
+  /** Increases when a refresh finds that slots have moved between shards. */
+  migrations = 0;
   /** The commands that the side is known to lack. */
   readonly unsupported = new Set<string>();
   readonly #side: keyof Sides;
@@ -53,7 +56,7 @@ export class Client {
     return this.topology.primaries.reduce((sum, { keyCount }) => sum + keyCount, 0);
   }
 
-  /** The calls that were not refused, by command name in lower case. It omits pipelines, which only read. */
+  /** The calls that were not refused, by command name in lower case. It omits pipelines, which change no key. */
   get sent(): Record<string, number> {
     return Object.fromEntries(
       this.#sent.entries().map(([name, count]) => [String(name).toLowerCase(), count]),
@@ -77,8 +80,8 @@ export class Client {
   }
 
   /**
-   * Sends the same number of reads for each key, and returns all replies in order. It neither follows redirections nor
-   * rejects for an error reply.
+   * Sends the same number of commands for each key, and returns all replies in order. It neither follows redirections
+   * nor rejects for an error reply.
    */
   async pipeline<K extends Key>(
     keys: readonly K[],
@@ -102,6 +105,13 @@ export class Client {
       ),
     );
     return replies;
+  }
+
+  /** Returns true for a key of a change capture, which is not data of the application. */
+  isReserved(name: string): boolean {
+    const isOwner = ({ captures }: Primary): boolean =>
+      captures !== null && isCaptureKey(name, captures);
+    return this.topology.primaries.some(isOwner);
   }
 
   /** Returns the keys that may be absent. */
@@ -185,6 +195,7 @@ export class Client {
     }
     this.#refuseFollowingSource(topology);
     if (processesOf(topology.primaries) !== processesOf(this.topology.primaries)) this.generation++;
+    if (layoutOf(topology) !== layoutOf(this.topology)) this.migrations++;
     this.topology = topology;
     for (const [id, opening] of this.#connections) {
       if ((await opening.catch(() => null))?.isOpen !== true) this.#connections.delete(id);
@@ -263,6 +274,13 @@ export class Client {
       throw error;
     }
   }
+}
+
+/** A failover changes addresses, so shards are identified by their order. */
+function layoutOf({ primaries, ranges }: Topology): string {
+  const shardOf = (address: string): number =>
+    primaries.findIndex((one) => one.address === address);
+  return ranges.map(({ last, address }) => `${last}/${shardOf(address)}`).join();
 }
 
 function processesOf(primaries: readonly Primary[]): string {

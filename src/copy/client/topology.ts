@@ -13,6 +13,8 @@ export interface Primary extends History {
   readonly maxArgumentBytes: number | null;
   /** True for a Holdfast cluster that applies the writes of another database. */
   readonly isFollowing: boolean;
+  /** The names of a Holdfast cluster's change captures; null if the server cannot have any. */
+  readonly captures: readonly string[] | null;
   /** True if its hashes can have expiring fields, even if it lacks the commands for them. */
   readonly canExpireFields: boolean;
 }
@@ -86,6 +88,10 @@ export function parsePrimary(endpoint: Endpoint, address: string, info: string):
     ...historyOf(address, info),
     maxArgumentBytes: Number(infoField(info, 'max_value_bytes')) || null,
     isFollowing: infoField(info, 'following') === '1',
+    captures:
+      infoField(info, 'change_captures')
+        ?.split(',')
+        .filter((name) => name !== '') ?? null,
     canExpireFields:
       infoField(info, 'holdfast_version') !== undefined ||
       isAtLeast(infoField(info, 'redis_version'), 7, 4) ||

@@ -17,7 +17,7 @@ const STATE_FILE = 'holdfast-copy.state';
 export const copy: Subcommand = {
   group: 'migrate',
   summary: 'Copy keys from or to Redis, without replication',
-  synopsis: 'copy SOURCE TARGET [--writes-stopped] [--mirror]',
+  synopsis: 'copy SOURCE TARGET [--writes-stopped] [--mirror] [--capture NAME]',
   description: [
     'Copy all keys, function libraries and search indexes, then copy changes until you confirm that writes to the source have stopped. The copy ends with a full comparison. To resume an interrupted copy, run the same command again.',
     SIDES_HELP,
@@ -40,6 +40,16 @@ export const copy: Subcommand = {
       type: 'boolean',
       help: 'Continue if the source evicts keys, and delete those keys in the target too.',
     },
+    capture: {
+      type: 'string',
+      value: 'NAME',
+      help: 'Read the changes of a Holdfast source from this change capture, and compare while writes continue.',
+      fallback: 'keyspace notifications',
+    },
+    'since-promotion': {
+      type: 'boolean',
+      help: 'With `--capture`: skip the scan, because the target is the database that the source followed. Implies `--replace`.',
+    },
     state: {
       type: 'string',
       value: 'FILE',
@@ -54,6 +64,7 @@ export const copy: Subcommand = {
       stateFile: String(options['state'] ?? STATE_FILE),
       parallel: parallelOf(options),
       existing: existingOf(options),
+      ...captureOf(options),
       allowsEvictions: options['allow-evictions'] === true,
       skipsIndexes: options['skip-indexes'] === true,
       untilWritesStop:
@@ -74,10 +85,22 @@ export const copy: Subcommand = {
   },
 };
 
-function existingOf({ replace, mirror }: ParsedFlags): CopyOptions['existing'] {
+function captureOf(options: ParsedFlags): Pick<CopyOptions, 'capture' | 'sincePromotion'> {
+  const sincePromotion = options['since-promotion'] === true;
+  if (options['capture'] !== undefined)
+    return { capture: String(options['capture']), sincePromotion };
+  if (sincePromotion) throw new UsageError('--since-promotion requires --capture');
+  return {};
+}
+
+function existingOf({
+  replace,
+  mirror,
+  'since-promotion': isRollback,
+}: ParsedFlags): CopyOptions['existing'] {
   if (replace === true && mirror === true) throw new UsageError('use either --replace or --mirror');
   if (mirror === true) return 'mirror';
-  return replace === true ? 'replace' : 'refuse';
+  return replace === true || isRollback === true ? 'replace' : 'refuse';
 }
 
 /** Requires a word, because an Enter that was pressed during the scan must not end the copy. */

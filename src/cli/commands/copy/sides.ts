@@ -16,7 +16,7 @@ type Side = 'source' | 'target';
 export const SIDES_HELP =
   'Each side is the name of a cluster in Kubernetes, or a URL: `redis://[USER@]HOST[:PORT]`, or `rediss://` for TLS. Cluster mode is detected. For a Sentinel, append `?master=NAME`.';
 
-function flagsOf(side: Side): Flags {
+export function flagsOf(side: Side): Flags {
   return {
     [`${side}-user`]: {
       type: 'string',
@@ -73,6 +73,17 @@ export async function withEndpoints(
       work(source, target).catch(rethrow),
     ).catch(rethrow),
   ).catch(rethrow);
+}
+
+/** Like {@link withEndpoints}, for a command that has only a source. */
+export async function withSource(
+  options: ParsedFlags,
+  operand: string,
+  work: (source: Endpoint) => Promise<void>,
+): Promise<void> {
+  await withEndpoint(options, 'source', operand, (source) => work(source).catch(rethrow)).catch(
+    rethrow,
+  );
 }
 
 function rethrow(error: unknown): never {
