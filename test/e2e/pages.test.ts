@@ -287,7 +287,7 @@ test('upgrading: after helm upgrade, the operator and the cluster move to the ne
   writeFileSync(join(folder, 'Dockerfile'), `FROM ${holdfastImage()}\n`);
   await driver().buildAndLoadImage(next, folder);
   const upgrade = blockOf('docs/how-to/upgrade.md', 'helm upgrade');
-  await administrator.paste(withReal(upgrade, { '0.2.0': `${TAG}-next` }));
+  await administrator.paste(withReal(upgrade, { '0.3.0': `${TAG}-next` }));
   const images = 'jsonpath={.items[*].spec.containers[0].image}';
   const patience = { timeout: 240_000, interval: 1000 };
   const operators = `kubectl get pods -l app.kubernetes.io/name=holdfast-operator -o '${images}'`;
