@@ -10,11 +10,18 @@ export type MetricType = 'counter' | 'gauge' | 'histogram' | 'info';
 
 export interface MetricRow {
   readonly type: MetricType;
-  /** At most one label, except for `info`. It must not collide with a default label or one that Prometheus adds. */
+  /** The only label of the metric. It must not collide with a default label or one that Prometheus adds. */
   readonly label?: string;
+  /** Replaces `label` in a metric whose sample is a list of {@link Series}. */
+  readonly labels?: readonly string[];
   /** The label's name in the previous release. It is exported as well for one more release. */
   readonly formerLabel?: string;
   readonly help: string;
+}
+
+export interface Series {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly value: number;
 }
 
 /** Keys are in camelCase. The exported name is in snake_case with the prefix `holdfast_`. */
@@ -196,6 +203,66 @@ export const METRICS = {
     type: 'gauge',
     help: 'Time that committed entries wait until this tiered replica applies them.',
   },
+  captureEventsTotal: {
+    type: 'counter',
+    labels: ['capture'],
+    help: 'Number of events that a change capture created on this member. Only a primary with a capture exports the capture metrics.',
+  },
+  captureRefusedWritesTotal: {
+    type: 'counter',
+    labels: ['capture'],
+    help: 'Number of writes rejected because a capture with whenFull: Refuse was full.',
+  },
+  captureStreamState: {
+    type: 'gauge',
+    labels: ['capture', 'partition', 'state'],
+    help: '1 for the current state of a stream (starting, open, full or gap), 0 for the other states.',
+  },
+  captureBacklogEvents: {
+    type: 'gauge',
+    labels: ['capture', 'partition'],
+    help: 'Events in a stream that at least one consumer group has not acknowledged.',
+  },
+  captureBacklogBytes: {
+    type: 'gauge',
+    labels: ['capture', 'partition'],
+    help: 'Estimated memory of capture_backlog_events.',
+  },
+  captureCapacityBytes: {
+    type: 'gauge',
+    labels: ['capture', 'partition'],
+    help: 'Limit of capture_backlog_bytes. A full stream discards events or rejects writes.',
+  },
+  captureBacklogAgeSeconds: {
+    type: 'gauge',
+    labels: ['capture', 'partition'],
+    help: 'Age of the oldest unacknowledged event; 0 without a backlog.',
+  },
+  captureSlowestGroup: {
+    type: 'gauge',
+    labels: ['capture', 'partition', 'group'],
+    help: '1 for the group that has not acknowledged the oldest event; absent without a backlog. The name is cut after 64 characters.',
+  },
+  captureGapsTotal: {
+    type: 'counter',
+    labels: ['capture', 'partition'],
+    help: 'Number of gap events in the life of a stream. A new primary continues the count.',
+  },
+  captureOutboxEvents: {
+    type: 'gauge',
+    labels: ['capture'],
+    help: 'Events that wait in this shard until their stream has stored them.',
+  },
+  captureOutboxBytes: {
+    type: 'gauge',
+    labels: ['capture'],
+    help: 'Memory used by capture_outbox_events.',
+  },
+  captureOutboxCapacityBytes: {
+    type: 'gauge',
+    labels: ['capture'],
+    help: 'Limit of capture_outbox_bytes. A full outbox discards events or rejects writes.',
+  },
   keys: { type: 'gauge', help: 'Keys in the keyspace.' },
   keysWithExpiry: { type: 'gauge', help: 'Keys that have an expiry.' },
   averageTtlSeconds: {
@@ -376,7 +443,9 @@ type SampleOf<Row extends MetricRow> = Row['type'] extends 'info'
       : HistogramCounts
     : Row extends { readonly label: string }
       ? Readonly<Record<string, number>>
-      : number;
+      : Row extends { readonly labels: readonly string[] }
+        ? readonly Series[]
+        : number;
 
 /** The values of one scrape: for each metric, one value, or one for each value of its label. */
 export type MetricsSample = { readonly [Key in MetricKey]: SampleOf<(typeof METRICS)[Key]> };

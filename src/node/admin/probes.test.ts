@@ -7,6 +7,7 @@ import { METRICS } from '#monitoring/metrics/metrics.ts';
 import type { MetricKey, MetricsSample } from '#monitoring/metrics/metrics.ts';
 import { Metrics, metricName, renderMetrics } from './metrics/registry.ts';
 import { ProbeServer } from './probes.ts';
+import { captureMetrics } from './metrics/capture.ts';
 import { tierMetrics } from './metrics/tier.ts';
 import type { ProbeOptions, ProbeSource } from './probes.ts';
 
@@ -24,6 +25,8 @@ const SAMPLE: MetricsSample = {
   commandsTotal: { get: 5, set: 7 },
   commandErrorsTotal: {},
   ...tierMetrics(null),
+  ...captureMetrics([]),
+  captureBacklogEvents: [{ labels: { capture: 'orders', partition: '1' }, value: 7 }],
   following: 0,
   followingStopped: 0,
   followingLagSeconds: 0,
@@ -127,6 +130,9 @@ test('a scrape shows every metric of the table with its type, help, labels and v
   expect(lines).toContain('# TYPE holdfast_connections_total counter');
   expect(lines).toContain(`holdfast_connections_total{${ALL}} 9`);
   expect(lines).toContain(`holdfast_commands_total{command="set",${ALL}} 7`);
+  expect(lines).toContain(
+    `holdfast_capture_backlog_events{capture="orders",partition="1",${ALL}} 7`,
+  );
   expect(lines).toContain('# TYPE holdfast_info gauge');
   expect(lines).toContain(
     `holdfast_info{version="0.1.0",engine_version="7.2",kind="data",${ALL}} 1`,

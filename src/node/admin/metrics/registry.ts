@@ -15,6 +15,7 @@ import type {
   MetricRow,
   MetricsSample,
   MetricsSource,
+  Series,
 } from '#monitoring/metrics/metrics.ts';
 
 export interface MetricsOptions {
@@ -98,7 +99,9 @@ export function renderMetrics(): string {
   ];
   for (const key of KEYS) {
     const row: MetricRow = METRICS[key];
-    lines.push(`| \`${metricName(key)}\` | ${row.type} | ${row.label ?? ''} | ${row.help} |`);
+    lines.push(
+      `| \`${metricName(key)}\` | ${row.type} | ${row.labels?.join(', ') ?? row.label ?? ''} | ${row.help} |`,
+    );
   }
   lines.push('', ...renderCloudWatch());
   return `${lines.join('\n')}\n`;
@@ -112,6 +115,7 @@ interface Value {
 
 function valuesOf(row: MetricRow, name: string, sample: MetricsSample[MetricKey]): Value[] {
   if (typeof sample === 'number') return [{ labels: {}, value: sample }];
+  if (row.labels !== undefined) return [...(sample as readonly Series[])];
   if (row.type === 'info')
     return [{ labels: sample as Readonly<Record<string, string>>, value: 1 }];
   if (row.type === 'histogram' && row.label === undefined) {

@@ -2,6 +2,7 @@
 import { Histogram } from '#base/histogram.ts';
 import type { Member } from '#node/shard/member.ts';
 import type { ProcessInfo } from '#node/shard/options.ts';
+import { captureMetrics } from './capture.ts';
 import { commandMetrics, type CommandGroups } from './commands.ts';
 import { hostMetrics } from './host.ts';
 import { tierMetrics } from './tier.ts';
@@ -66,6 +67,7 @@ export function sampleOf(sources: SampleSources): MetricsSample {
     ...commandMetrics(member?.host.statistics ?? null, sources),
     ...keyspaceMetrics(member),
     ...tierMetrics(member),
+    ...captureMetrics(member?.captures.status() ?? []),
     ...hostMetrics(member?.keyspace.reservedBytes ?? 0, member?.keyspace.heldBytes ?? 0),
     ...logMetrics(sources),
     logUsualSyncSeconds: sources.usualSyncSeconds,
