@@ -12,6 +12,7 @@ import { parseAllDocuments } from 'yaml';
 import { RELEASE_NAMESPACE } from '#monitoring/alerts/operator.ts';
 import { ALERTS, ruleGroups } from '#monitoring/alerts/render.ts';
 import { ARCHIVE_SCENARIOS } from './archive-scenarios.ts';
+import { CAPTURE_SCENARIOS, SLOW_GROUP_SCENARIO } from './capture-scenarios.ts';
 import { FOLLOWING_SCENARIOS } from './following-scenarios.ts';
 import { DAY_SECONDS, GB, healthy, type Labels, SYSTEM } from './healthy-series.ts';
 import { isKnownMetric, metricsIn } from './known-metrics.ts';
@@ -398,6 +399,7 @@ const SCENARIOS: readonly Scenario[] = [
     fires: { '2h': [], '1d': [] },
   },
   ...ARCHIVE_SCENARIOS,
+  ...CAPTURE_SCENARIOS,
   ...FOLLOWING_SCENARIOS,
   ...PLACEMENT_SCENARIOS,
   ...TIERING_SCENARIOS,
@@ -489,6 +491,15 @@ test('expressions use only metrics that exist', () => {
     expect([name, metrics.length > 0]).toEqual([name, true]);
     expect([name, metrics.filter((metric) => !isKnownMetric(metric))]).toEqual([name, []]);
   }
+});
+
+test('CaptureBacklogHigh names the group that is currently the slowest', () => {
+  // Expect no alerts, so that promtool prints the actual ones.
+  const found = promtool(1, {
+    input_series: inputOf(SLOW_GROUP_SCENARIO),
+    alert_rule_test: [{ eval_time: '7m', alertname: 'HoldfastCaptureBacklogHigh', exp_alerts: [] }],
+  });
+  expect(found).toMatch(/60% of its capacity\. The slowest group is \W+search\W/);
 });
 
 test('alert texts name the cluster and use only labels that the alert has', () => {

@@ -21,7 +21,11 @@ const manifest = {
   apiVersion: 'holdfast.dev/v1alpha1',
   kind: 'MemoryCluster',
   metadata: { name: CLUSTER.memorycluster },
-  spec: { numReplicasPerShard: 1, tlsEnabled: false },
+  spec: {
+    numReplicasPerShard: 1,
+    tlsEnabled: false,
+    changeCaptures: [{ name: 'all', groups: ['idle'] }],
+  },
 };
 
 /** An alert that always fires, so that the alert table has a row. */

@@ -157,6 +157,44 @@ groups:
           summary: "{{ $labels.member }} in {{ $labels.namespace }} can move few or no more values to disk"
           description: Its tier volume is full, or data that cannot spill takes more than 80% of its resident limit. Writes are rejected when the memory is full. Check INFO tiering on {{ $labels.member }}.
           runbook: docs/ALERTS.md#holdfasttierfull
+      - alert: HoldfastCaptureBacklogHigh
+        expr: max by (cluster, namespace, memorycluster, capture, partition) (holdfast_capture_backlog_bytes / holdfast_capture_capacity_bytes) > 0.5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The consumers of __changes__:{{ $labels.capture }}:{{ $labels.partition }} of {{ $labels.namespace }}/{{ $labels.memorycluster }} are behind
+          description: Unacknowledged events take {{ $value | humanizePercentage }} of its capacity.{{ with printf "holdfast_capture_slowest_group{cluster=%q,namespace=%q,memorycluster=%q,capture=%q,partition=%q}" $labels.cluster $labels.namespace $labels.memorycluster $labels.capture $labels.partition | query }} The slowest group is {{ . | first | label "group" | printf "%q" }}.{{ end }} A full stream discards events or rejects writes. Check the consumers.
+          runbook: docs/ALERTS.md#holdfastcapturebackloghigh
+      - alert: HoldfastCaptureOutboxHigh
+        expr: max by (cluster, namespace, memorycluster, capture, shard) (holdfast_capture_outbox_bytes / holdfast_capture_outbox_capacity_bytes) > 0.5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Shard {{ $labels.shard }} of {{ $labels.namespace }}/{{ $labels.memorycluster }} is slow to deliver the events of capture {{ $labels.capture }}
+          description: Waiting events take {{ $value | humanizePercentage }} of its outbox. A full outbox discards events or rejects writes. Check that the streams have room and that their shards have a primary.
+          runbook: docs/ALERTS.md#holdfastcaptureoutboxhigh
+      - alert: HoldfastCaptureGap
+        expr: |-
+          max by (cluster, namespace, memorycluster, capture, partition) (holdfast_capture_stream_state{state="gap"}) == 1
+          or max by (cluster, namespace, memorycluster, capture, partition) (holdfast_capture_gaps_total) > min by (cluster, namespace, memorycluster, capture, partition) (min_over_time(holdfast_capture_gaps_total[15m]))
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: __changes__:{{ $labels.capture }}:{{ $labels.partition }} of {{ $labels.namespace }}/{{ $labels.memorycluster }} has discarded events
+          description: Its consumers have missed changes.{{ with printf "holdfast_capture_slowest_group{cluster=%q,namespace=%q,memorycluster=%q,capture=%q,partition=%q}" $labels.cluster $labels.namespace $labels.memorycluster $labels.capture $labels.partition | query }} The slowest group is {{ . | first | label "group" | printf "%q" }}.{{ end }} Let them catch up, then run holdfast capture backfill.
+          runbook: docs/ALERTS.md#holdfastcapturegap
+      - alert: HoldfastCaptureRefusesWrites
+        expr: sum by (cluster, namespace, memorycluster, capture, shard) (rate(holdfast_capture_refused_writes_total[5m])) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: Shard {{ $labels.shard }} of {{ $labels.namespace }}/{{ $labels.memorycluster }} rejects writes because capture {{ $labels.capture }} is full
+          description: Writes to the captured keys fail with OOM until the consumers catch up. Run kubectl holdfast status {{ $labels.memorycluster }} to find the slowest group.
+          runbook: docs/ALERTS.md#holdfastcapturerefuseswrites
       - alert: HoldfastArchiveLags
         expr: min by (cluster, namespace, memorycluster) (holdfast_archive_lag_seconds) > 300
         for: 5m

@@ -1,6 +1,7 @@
 /** Renders the alerts as a Prometheus rule file and as a runbook page. */
 import type { Alert } from './alert.ts';
 import { ARCHIVE_ALERTS } from './archive.ts';
+import { CAPTURE_ALERTS } from './capture.ts';
 import { FOLLOWING_ALERTS } from './following.ts';
 import { MEMBER_ALERTS } from './members.ts';
 import { OPERATOR_ALERTS } from './operator.ts';
@@ -9,6 +10,7 @@ import { TIERING_ALERTS } from './tiering.ts';
 export const ALERTS: readonly Alert[] = [
   ...MEMBER_ALERTS,
   ...TIERING_ALERTS,
+  ...CAPTURE_ALERTS,
   ...ARCHIVE_ALERTS,
   ...FOLLOWING_ALERTS,
   ...OPERATOR_ALERTS,

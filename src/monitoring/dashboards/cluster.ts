@@ -1,5 +1,6 @@
 /** Defines the Grafana dashboard for one cluster: a health summary, followed by rows of detailed graphs. */
 import { SLOW_SYNC_SECONDS } from '#base/slow-disk.ts';
+import { CAPTURE_ROW } from './capture.ts';
 import { CHOSEN, CLUSTER, each, graph, quantile, rate } from './cluster-queries.ts';
 import type { Dashboard, Row } from './dashboard.ts';
 import { NAMESPACES, usage } from './overview.ts';
@@ -456,5 +457,17 @@ export const CLUSTER_DASHBOARD: Dashboard = {
     },
     { title: 'Operator', url: '/d/holdfast-operator?var-datasource=${datasource}' },
   ],
-  rows: [now, roles, clients, writes, memory, TIERING_ROW, disks, search, archive, following],
+  rows: [
+    now,
+    roles,
+    clients,
+    writes,
+    memory,
+    TIERING_ROW,
+    disks,
+    search,
+    CAPTURE_ROW,
+    archive,
+    following,
+  ],
 };
