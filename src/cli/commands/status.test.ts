@@ -39,6 +39,69 @@ test('a member with data tiering shows its resident and cold bytes', async () =>
   expect(stdout).toContain('256 KiB of 1.0 MiB (25%)\n');
 });
 
+function captureMetrics(backlogBytes: number, outboxBytes: number, group = 'search'): string {
+  const stream = 'capture="orders",partition="0"';
+  return `holdfast_capture_stream_state{${stream},state="starting"} 0
+holdfast_capture_stream_state{${stream},state="open"} 1
+holdfast_capture_backlog_events{${stream}} 12
+holdfast_capture_backlog_bytes{${stream}} ${backlogBytes}
+holdfast_capture_capacity_bytes{${stream}} 1000
+holdfast_capture_backlog_age_seconds{${stream}} 65.2
+holdfast_capture_slowest_group{${stream},group="${group}"} 1
+holdfast_capture_outbox_events{capture="orders"} ${outboxBytes / 100}
+holdfast_capture_outbox_bytes{capture="orders"} ${outboxBytes}
+holdfast_capture_outbox_capacity_bytes{capture="orders"} 1000
+`;
+}
+
+test('the backlog of a capture comes from the primary of the latest term', async () => {
+  kube.putCluster();
+  const primary = (term: number, bytes: number): string =>
+    metrics('primary', 0, `holdfast_raft_term ${term}\n${captureMetrics(bytes, 0)}`);
+  kube.metrics.set('shop-0001-001-0', primary(1, 900));
+  kube.metrics.set('shop-0001-002-0', primary(2, 500));
+  const { stdout } = await kube.run(status, ['shop']);
+  expect(stdout).toContain(`change capture:
+  NAME                  SHARD  STATE  EVENTS  BACKLOG                OLDEST  SLOWEST GROUP
+  __changes__:orders:0  0001   open   12      500 B of 1000 B (50%)  1m 5s   search
+to connect:`);
+  expect(stdout).not.toContain('warnings');
+  expect(JSON.parse((await kube.run(status, ['shop'], { output: 'json' })).stdout)).toMatchObject({
+    changeCaptures: {
+      streams: [{ capture: 'orders', partition: 0, backlogEvents: 12, slowestGroup: 'search' }],
+      outboxes: [{ capture: 'orders', shard: '0001', backlogEvents: 0 }],
+    },
+  });
+});
+
+test('a capture above half of its capacity is a warning that names the slowest group', async () => {
+  kube.putCluster();
+  kube.metrics.set('shop-0001-001-0', metrics('primary', 0, captureMetrics(501, 600, '\u001b[2J')));
+  const { stdout, exitCode } = await kube.run(status, ['shop']);
+  expect(stdout).toContain('half full, because the group "\\u001b[2J" is behind');
+  expect(stdout).toContain('the outbox of orders in shard 0001 is more than half full');
+  expect(stdout).toMatch(/outbox of orders +0001 +6 +600 B of 1000 B \(60%\)\n/);
+  expect(stdout).not.toContain('\u001b');
+  expect(exitCode).toBe(0);
+});
+
+test.each([
+  ['CaptureGap', 'False', 1],
+  ['CaptureFull', 'False', 1],
+  ['CaptureStarting', 'False', 0],
+  ['CaptureAwaitsPromotion', 'Unknown', 0],
+] as const)('%s with status %s has the exit code %i', async (reason, holds, code) => {
+  const condition = {
+    type: 'CapturesHealthy',
+    status: holds,
+    reason,
+    message: '',
+    lastTransitionTime: NOW,
+  };
+  kube.putCluster({}, (before) => ({ ...before, conditions: [...before.conditions, condition] }));
+  expect((await kube.run(status, ['shop'])).exitCode).toBe(code);
+});
+
 test('a healthy cluster is printed as a tree of shards and members, with exit code 0', async () => {
   kube.putCluster();
   const lag = 'holdfast_replication_lag_entries{peer="shop-0001-002"} 3\n';

@@ -6,6 +6,8 @@ import { CLUSTER_CONDITIONS, type ConditionInfo } from '#api/conditions/conditio
 import type { MemberStatus, MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
 import { connectionSecretName } from '#api/names.ts';
 import type { ConditionValue } from '#api/schema/blocks.ts';
+import { printable } from '#base/printable.ts';
+import { captureAdvice, capturesView, type CapturesView } from './captures.ts';
 import { withOutageFirst } from './causes.ts';
 import { followView, type FollowView, isFollowing } from './following.ts';
 import { fullMemory, nearlyFullDisks, nearlyFullMemory, slowDisks } from './metric-findings.ts';
@@ -100,6 +102,7 @@ export interface ClusterView {
   readonly pointInTimeRecovery: ArchiveView | null;
   /** Null if the cluster has never followed another database. */
   readonly follow: FollowView | null;
+  readonly changeCaptures: CapturesView;
   readonly shards: readonly ShardView[];
   readonly events: readonly EventView[];
   readonly hidden: readonly string[];
@@ -119,6 +122,7 @@ export const PROBLEMS = [
   'ExternalReady',
   'BackupHealthy',
   'ArchiveHealthy',
+  'CapturesHealthy',
 ];
 const ADVICE = ['StorageFits', 'ZoneSpread', 'ParameterGroupSynced'];
 /** Reasons that are transient or expected, and therefore not problems. */
@@ -128,6 +132,7 @@ const TRANSIENT_REASONS = new Set([
   'Issuing',
   'Bootstrapping',
   'ArchiveStarting',
+  'CaptureStarting',
 ]);
 
 /** The reasons of problem conditions whose remedy is to wait. Waiting does not help while the cluster is stalled. */
@@ -136,6 +141,7 @@ export const WAIT_REASONS: ReadonlySet<string> = new Set([
   'ArchiveGap',
   'ArchiveStarting',
   'Bootstrapping',
+  'CaptureStarting',
   'Creating',
   'Electing',
   'Exposing',
@@ -176,6 +182,7 @@ export function clusterView(observed: ObservedCluster): ClusterView {
     ...fullMemory(observed),
     ...slowDisks(observed),
   ];
+  const changeCaptures = capturesView(observed);
   const unhealthy = members
     .filter(({ trouble }) => trouble !== '')
     .map(({ name, trouble }) => `${name}: ${trouble}`);
@@ -194,9 +201,15 @@ export function clusterView(observed: ObservedCluster): ClusterView {
     connectionSecret: connectionSecretName(metadata.name),
     problems,
     underWay: underWay(object, conditions),
-    advice: [...nearlyFullMemory(observed), ...nearlyFullDisks(observed), ...adviceOf(conditions)],
+    advice: [
+      ...nearlyFullMemory(observed),
+      ...nearlyFullDisks(observed),
+      ...captureAdvice(changeCaptures),
+      ...adviceOf(conditions),
+    ],
     pointInTimeRecovery: archiveView(status),
     follow: followView(object),
+    changeCaptures,
     shards,
     events,
     hidden,
@@ -303,7 +316,9 @@ function findingOf({ type, reason, message }: ConditionValue): Finding {
   const table: Readonly<Record<string, ConditionInfo | undefined>> = CLUSTER_CONDITIONS;
   const info = table[type]?.reasons[reason];
   const remedy = typeof info === 'object' ? info[1] : '';
-  return { condition: type, reason, message, remedy: remedy.replaceAll('`', '') };
+  // The messages of `CapturesHealthy` contain names that clients have chosen.
+  const text = type === 'CapturesHealthy' ? printable(message) : message;
+  return { condition: type, reason, message: text, remedy: remedy.replaceAll('`', '') };
 }
 
 function summaryOf(

@@ -1,4 +1,5 @@
 /** Extracts a member's key metrics from its Prometheus exposition text. */
+import { printable } from '#base/printable.ts';
 
 export interface Sample {
   readonly name: string;
@@ -30,6 +31,25 @@ export interface TierUsage {
   readonly coldBytes: number;
 }
 
+/** The events of a change capture that wait in one shard until their streams have stored them. */
+export interface CaptureOutbox {
+  readonly capture: string;
+  readonly backlogEvents: number;
+  readonly backlogBytes: number;
+  readonly capacityBytes: number;
+}
+
+/** A stream of a change capture. Its backlog is the events that some group has not acknowledged. */
+export interface CaptureStream extends CaptureOutbox {
+  readonly key: string;
+  readonly partition: number;
+  readonly state: string;
+  readonly backlogAgeSeconds: number;
+  /** Printable text; '' without a backlog. */
+  readonly slowestGroup: string;
+  readonly gaps: number;
+}
+
 /** The metrics that the cluster and load views use. */
 export interface MemberMetrics {
   readonly role: string;
@@ -39,6 +59,11 @@ export interface MemberMetrics {
   readonly maxmemoryBytes: number;
   /** Only with data tiering. */
   readonly tier?: TierUsage;
+  /** Only on a primary with a change capture. */
+  readonly captures?: {
+    readonly streams: readonly CaptureStream[];
+    readonly outboxes: readonly CaptureOutbox[];
+  };
   /** True if the member evicts keys at its limit, instead of rejecting writes. */
   readonly evicts: boolean;
   readonly keys: number;
@@ -73,6 +98,7 @@ export function parseMemberMetrics(text: string): MemberMetrics {
     ...(sum('tier_resident_limit_bytes') > 0 && {
       tier: { residentBytes: sum('tier_resident_bytes'), coldBytes: sum('tier_cold_bytes') },
     }),
+    ...(named('capture_outbox_events').length > 0 && { captures: capturesOf(named) }),
     evicts: sum('eviction_enabled') === 1,
     keys: sum('keys'),
     connections: sum('connections'),
@@ -89,5 +115,38 @@ export function parseMemberMetrics(text: string): MemberMetrics {
     usualSyncSeconds: sum('log_usual_sync_seconds'),
     syncs: sum('log_sync_duration_seconds_count'),
     syncSeconds: sum('log_sync_duration_seconds_sum'),
+  };
+}
+
+function capturesOf(
+  named: (name: string) => readonly Sample[],
+): NonNullable<MemberMetrics['captures']> {
+  /** Finds the non-zero sample of a metric that has the same capture and partition as `of`. */
+  const find = (name: string, of: Sample['labels']): Sample | undefined =>
+    named(`capture_${name}`).find(
+      ({ labels, value }) =>
+        value !== 0 &&
+        labels['capture'] === of['capture'] &&
+        labels['partition'] === of['partition'],
+    );
+  return {
+    streams: named('capture_backlog_events').map(({ labels, value }) => ({
+      capture: labels['capture'],
+      partition: Number(labels['partition']),
+      key: `__changes__:${labels['capture']}:${labels['partition']}`,
+      state: find('stream_state', labels)?.labels['state'] ?? '',
+      backlogEvents: value,
+      backlogBytes: find('backlog_bytes', labels)?.value ?? 0,
+      capacityBytes: find('capacity_bytes', labels)?.value ?? 0,
+      backlogAgeSeconds: find('backlog_age_seconds', labels)?.value ?? 0,
+      slowestGroup: printable(find('slowest_group', labels)?.labels['group'] ?? ''),
+      gaps: find('gaps_total', labels)?.value ?? 0,
+    })),
+    outboxes: named('capture_outbox_events').map(({ labels, value }) => ({
+      capture: labels['capture'],
+      backlogEvents: value,
+      backlogBytes: find('outbox_bytes', labels)?.value ?? 0,
+      capacityBytes: find('outbox_capacity_bytes', labels)?.value ?? 0,
+    })),
   };
 }

@@ -3,6 +3,7 @@ import { Text } from '@mantine/core';
 import type { ReactNode } from 'react';
 import { Empty } from '#console/ui/components/states.tsx';
 import { isFollowing } from '#management/model/following.ts';
+import { CaptureSummary } from './capture-summary.tsx';
 import { FollowSummary } from './follow-summary.tsx';
 import { LoadCharts } from './load-charts.tsx';
 import { ShardMap } from './shard-map.tsx';
@@ -22,6 +23,7 @@ export function OverviewTab({ id, cluster }: TabProps): ReactNode {
       {isFollowing(cluster.follow) && following}
       <LoadCharts id={id} />
       <ShardMap id={id} cluster={cluster} />
+      <CaptureSummary captures={cluster.changeCaptures} />
       {!isFollowing(cluster.follow) && following}
       {cluster.hidden.map((line) => (
         <Text key={line} size="sm" c="dimmed" className="user-text">

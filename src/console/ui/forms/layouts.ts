@@ -56,6 +56,7 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
       'backupPods',
     ],
     'Point-in-time recovery': ['pointInTimeRecovery'],
+    'Change capture': ['changeCaptures'],
     'Migration and standby': ['follow'],
     'Network and certificates': [
       'port',

@@ -51,12 +51,18 @@ test.each<[Spec, Spec, string]>([
   [{}, { suspend: true }, 'All members stop'],
   [{}, { durability: 'async' }, 'lose acknowledged writes'],
   [{ aclName: 'staff' }, {}, 'Open access'],
+  [{ changeCaptures: [{ name: 'a' }] }, {}, 'removed capture'],
+  [{ changeCaptures: [{ name: 'a' }] }, { changeCaptures: [{ name: 'b' }] }, 'removed capture'],
 ])('the change from %j to %j has a risk', (before, after, text) => {
   expect(risksOf('MemoryCluster', before, after)).toEqual([expect.stringContaining(text)]);
 });
 
 test('growth and explicit defaults have no risk', () => {
   expect(risksOf('MemoryCluster', {}, { numShards: 3, aclName: 'open-access' })).toEqual([]);
+  const changeCaptures = [{ name: 'b' }, { name: 'a', maxBytes: '64Mi' }];
+  expect(risksOf('MemoryCluster', { changeCaptures: [{ name: 'a' }] }, { changeCaptures })).toEqual(
+    [],
+  );
   expect(risksOf('ACL', { userNames: ['a'] }, { userNames: ['b', 'a'] })).toEqual([]);
 });
 

@@ -2,7 +2,7 @@
 import { OPEN_ACCESS } from '#api/acl.ts';
 import type { Kind } from '#api/kinds.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
-import { listAt } from '#kube/object.ts';
+import { listAt, stringAt } from '#kube/object.ts';
 import { isSameJson, type Spec, valueOrDefault } from './spec.ts';
 
 /** Receives two values that differ. */
@@ -19,6 +19,8 @@ const becomes =
     after === value;
 const losesItems: Test = (before, after) =>
   listAt(before).some((item) => !listAt(after).includes(item));
+const namesIn = (list: unknown): string[] => listAt(list).map((item) => stringAt(item, 'name'));
+const losesNames: Test = (before, after) => losesItems(namesIn(before), namesIn(after));
 /** An unset amount depends on the operator's configuration, so it can be larger or smaller. */
 const mayShrink: Test = (before, after) =>
   (parseQuantity(String(after)) ?? 0) < (parseQuantity(String(before)) ?? Infinity);
@@ -41,6 +43,7 @@ const RISKS: Readonly<Partial<Record<Kind, readonly Risk[]>>> = {
     ['snapshotRetentionLimit', mayShrink, 'Fewer automatic backups are kept.'],
     ['pointInTimeRecovery.retentionDays', mayShrink, 'Fewer points in time will be restorable.'],
     ['follow', becomes(undefined), 'A following cluster stops replicating, but stays read-only.'],
+    ['changeCaptures', losesNames, 'The consumers of a removed capture miss all later changes.'],
     ['storage.reclaimPolicy', becomes('Delete'), 'Deleting the cluster will delete its data.'],
     ['deletionProtection', becomes(false), 'The cluster is no longer protected from deletion.'],
   ],
