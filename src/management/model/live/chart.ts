@@ -10,7 +10,7 @@ export interface Scrape extends MemberMetrics {
 /** The scrapes by member name. */
 export type Scrapes = ReadonlyMap<string, Scrape>;
 
-type Quantity = Exclude<keyof Scrape, 'role' | 'lag' | 'tier' | 'evicts'>;
+type Quantity = Exclude<keyof Scrape, 'role' | 'lag' | 'tier' | 'captures' | 'evicts'>;
 /** Returns the increase of one member's counter between the rounds. */
 type Increase = (counter: Quantity) => number;
 
