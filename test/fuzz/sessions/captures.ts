@@ -19,7 +19,13 @@ import { captureOf } from '../../sim/capture/events.ts';
 
 export const CAPTURES: readonly CaptureDefinition[] = [
   captureOf({ name: 'all', maxBytes: 256 << 10, maxValueBytes: 100, partitions: 2 }),
-  captureOf({ name: 'secrets', prefixes: ['secret:'], maxBytes: 64 << 10, whenFull: 'Refuse' }),
+  captureOf({
+    name: 'secrets',
+    prefixes: ['secret:'],
+    groups: ['idle'],
+    maxBytes: 4 << 10,
+    whenFull: 'Refuse',
+  }),
 ];
 export const STREAMS = ['__changes__:all:0', '__changes__:all:1', '__changes__:secrets:0'];
 const ELEMENT_HEADER_BYTES = 13;

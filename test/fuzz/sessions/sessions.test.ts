@@ -36,7 +36,7 @@ test.each([
   ['destination-not-captured', '2', /a changed key has an event/],
   ['prefixes-not-checked', '2', /a reader of events/],
   ['unit-slot-trusted', '1', /table of its slot/],
-  ['first-store-checked', '218', /in \["georadius/],
+  ['first-store-checked', '234', /in \["georadius/],
   ['compile-in-paused-interpreter', '4', /a script is paused/],
 ])('the planted bug %s is found', TIMEOUT, (mutant, seed, failure) => {
   const { status, output } = fuzz('--seed', seed, '--mutant', mutant, '--commands', '3000000');
