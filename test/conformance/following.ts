@@ -54,13 +54,14 @@ export function run(node: SourceNode, ...commands: string[]): Promise<string[]> 
 /** The target is in cluster mode if it has several shards. */
 export async function follow(
   { config }: TestSource,
-  { shards = 1, spoolBytes = config.spool.maxBytes } = {},
+  { shards = 1, spoolBytes = config.spool.maxBytes, changeCaptures = [] as object[] } = {},
 ): Promise<Follower> {
   const directory = await mkdtemp(join(tmpdir(), 'holdfast-follow-'));
   const follower = new Follower(
     { ...config, spool: { ...config.spool, maxBytes: spoolBytes } },
     directory,
     shards,
+    changeCaptures,
   );
   onTestFinished(async () => {
     await follower.stopReplicator();
@@ -78,9 +79,15 @@ export class Follower {
   readonly #directory: string;
   #service: ReplicatorService | undefined;
 
-  constructor(source: RedisSourceConfig, directory: string, shards: number) {
+  constructor(
+    source: RedisSourceConfig,
+    directory: string,
+    shards: number,
+    changeCaptures: object[] = [],
+  ) {
     const manifest = `{apiVersion: holdfast.dev/v1alpha1, kind: MemoryCluster, metadata: {name: shop},
-      spec: {numShards: ${shards}, numReplicasPerShard: 0, clusterMode: ${shards > 1}, tlsEnabled: false, engineVersion: "7.3"}}`;
+      spec: {numShards: ${shards}, numReplicasPerShard: 0, clusterMode: ${shards > 1}, tlsEnabled: false, engineVersion: "7.3",
+        changeCaptures: ${JSON.stringify(changeCaptures)}}}`;
     const [definition] = defineClusters(parseManifests('test', manifest));
     this.#source = source;
     this.#directory = directory;

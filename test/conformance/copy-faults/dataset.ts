@@ -74,9 +74,11 @@ function canonical(type: unknown, value: unknown): unknown {
 }
 
 /** Returns a digest of the type, value and expiry time of each key. */
-export async function contentOf(client: Redis): Promise<Map<string, string>> {
+export async function contentOf(client: Redis, match = '*'): Promise<Map<string, string>> {
   const content = new Map<string, string>();
-  for await (const keys of client.scanStream({ count: BATCH_KEYS }) as AsyncIterable<string[]>) {
+  for await (const keys of client.scanStream({ count: BATCH_KEYS, match }) as AsyncIterable<
+    string[]
+  >) {
     const types = await runAll(
       client,
       keys.map((key) => ['TYPE', key]),
