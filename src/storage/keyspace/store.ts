@@ -78,7 +78,7 @@ const CAPTURE_WORD = 0x68635f5f;
 /** The calls that change capture needs while keys change (capture/captures.ts). */
 export interface CaptureHooks {
   /** The key located last is about to be removed. Its value may be loaded. */
-  beforeRemoval(op: ChangeOp): void;
+  beforeRemoval(op: ChangeOp, isEmptied: boolean): void;
   /** Both return false if the removal must wait, because there is no room for its event. */
   mayExpire(record: number): boolean;
   mayEvict(record: number): boolean;
@@ -447,15 +447,18 @@ export class Store implements TypeStore {
     scheduleFields(this, record, notBeforeMs);
   }
 
-  /** Removes the existing key located last. Returns true if the caller must record the effect. */
-  removeLocated(): boolean {
-    this.beforeRemoval('del');
+  /**
+   * Removes the existing key located last. Returns true if the caller must record the effect.
+   * @param isEmptied the command removes elements one by one, so the value may be only the rest of an earlier one.
+   */
+  removeLocated(isEmptied = false): boolean {
+    this.beforeRemoval('del', isEmptied);
     return this.#remove();
   }
 
   /** Must be called before the key located last ceases to exist. */
-  beforeRemoval(op: ChangeOp): void {
-    if (this.captures !== null && this.recording) this.captures.beforeRemoval(op);
+  beforeRemoval(op: ChangeOp, isEmptied = false): void {
+    if (this.captures !== null && this.recording) this.captures.beforeRemoval(op, isEmptied);
   }
 
   #remove(): boolean {

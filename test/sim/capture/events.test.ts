@@ -37,6 +37,27 @@ test.each([
   ]);
 });
 
+test.each([
+  ['SADD k a b c', 'SREM k a b c'],
+  ['HSET k a 1 b 2', 'HDEL k a b'],
+  ['ZADD k 1 a 2 b', 'ZREM k a b'],
+  ['ZADD k 1 a 2 b', 'ZPOPMIN k 2'],
+  ['ZADD k 1 a 2 b', 'ZMPOP 1 k MAX COUNT 2'],
+  ['ZADD k 1 a 2 b', 'ZREMRANGEBYSCORE k -inf +inf'],
+  ['ZADD k 1 a 2 b', 'ZREMRANGEBYRANK k 0 -1'],
+  ['SADD k a b c', 'SPOP k 3'],
+  ['RPUSH k a b', 'LPOP k 2'],
+  ['RPUSH k a b', 'LMPOP 1 k RIGHT COUNT 2'],
+  ['RPUSH k a a', 'LREM k 0 a'],
+  ['RPUSH k a b', 'LTRIM k 1 0'],
+  ['JSON.SET k $ [1,2]', 'JSON.DEL k'],
+])('after %s, %s reports the whole old value or none', (create, remove) => {
+  const scene = started();
+  scene.run(create, remove);
+  const [{ value }, { op, old, omitted }] = scene.events();
+  expect([`del ${value}`, 'del emptied']).toContain(`${op} ${old ?? omitted}`);
+});
+
 test('binary elements are in base64, and some values are omitted', () => {
   const scene = started();
   scene.run('RPUSH binary a \xff', 'XADD stream * a 1', 'BF.ADD filter a');

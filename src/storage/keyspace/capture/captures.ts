@@ -163,9 +163,9 @@ export class Captures implements CaptureHooks {
     return this.reserved.find(bytes, start, end) === null && this.mayExpire(record);
   }
 
-  beforeRemoval(op: ChangeOp): void {
+  beforeRemoval(op: ChangeOp, isEmptied: boolean): void {
     const { bytes, start, end } = this.#clientKeyOf(this.#parts.store.record);
-    this.#add(op, this.#maskOf(bytes, start, end));
+    this.#add(op, this.#maskOf(bytes, start, end), isEmptied);
   }
 
   rolledBack(): void {
@@ -256,7 +256,7 @@ export class Captures implements CaptureHooks {
     }
   }
 
-  #add(op: ChangeOp, captures: number): void {
+  #add(op: ChangeOp, captures: number, isEmptied = false): void {
     const isLarge = this.#changes.bytes > this.#maxUnitBytes;
     const mask = isLarge ? captures & this.#refusing : captures;
     if (mask === 0) return;
@@ -266,7 +266,7 @@ export class Captures implements CaptureHooks {
       if ((mask & (1 << at)) !== 0)
         maxBytes = Math.max(maxBytes, op === 'set' ? maxNewBytes : maxOldBytes);
     }
-    this.#changes.add(op, mask, maxBytes);
+    this.#changes.add(op, mask, maxBytes, isEmptied);
   }
 
   /** Records gaps instead of events. It collects the slots first, because new effects may move the old ones. */

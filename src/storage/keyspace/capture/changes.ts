@@ -69,7 +69,7 @@ export class Changes {
    * Adds a change of the existing key located last, unless it repeats one.
    * @param maxValueBytes -1 if no capture needs the value.
    */
-  add(op: EventOp, captures: number, maxValueBytes: number): void {
+  add(op: EventOp, captures: number, maxValueBytes: number, isEmptied = false): void {
     const { store, databaseMap } = this.#parts;
     const { texts } = this;
     const key = this.#key;
@@ -93,7 +93,8 @@ export class Changes {
     change.keyEnd = texts.length;
     this.bytes += EVENT_BYTES + key.length;
     const maxBytes = Math.min(maxValueBytes, MAX_UNIT_VALUE_BYTES - valueBytes);
-    change.form = maxValueBytes < 0 ? 'size' : this.#valueText.write(change.type, maxBytes);
+    if (isEmptied) change.form = 'emptied';
+    else change.form = maxValueBytes < 0 ? 'size' : this.#valueText.write(change.type, maxBytes);
     change.valueEnd = texts.length;
     this.#byHash?.set(change.hash, change);
   }

@@ -26,7 +26,7 @@ export function writeChange(
   const { form, keyStart, keyEnd, valueEnd, isRemoval } = change;
   const view = viewOf(texts);
   const isTooLarge = form === 'size' || valueEnd - keyEnd > maxValueBytes;
-  const isOmitted = maxValueBytes >= 0 && (isTooLarge || form === 'type');
+  const isOmitted = maxValueBytes >= 0 && (isTooLarge || form === 'type' || form === 'emptied');
   const hasValue = maxValueBytes >= 0 && !isOmitted;
   const hasOld = hasValue && isRemoval;
   const isEncoded = hasValue && form === 'base64';
@@ -45,7 +45,7 @@ export function writeChange(
   }
   out.shortBlock(view, keyEnd, hasValue ? valueEnd : keyEnd);
   if (isEncoded) writeField(out, 'encoding', form);
-  if (isOmitted) writeField(out, 'omitted', form === 'type' ? form : 'size');
+  if (isOmitted) writeField(out, 'omitted', isTooLarge ? 'size' : form);
   writeField(out, 'last', change.isLast ? '1' : '0');
 }
 

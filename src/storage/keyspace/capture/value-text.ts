@@ -20,8 +20,8 @@ import { DECLARATIONS } from '#storage/keyspace/types/declarations.ts';
 import type { ElementVisitor } from '#storage/keyspace/types/element-visitor.ts';
 import type { KeyspaceParts } from './parts.ts';
 
-/** `size` and `type` are the reasons for omitting a value. */
-export type ValueForm = 'plain' | 'base64' | 'size' | 'type';
+/** `size`, `type` and `emptied` are the reasons for omitting a value. */
+export type ValueForm = 'plain' | 'base64' | 'size' | 'type' | 'emptied';
 
 const BASE64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 const QUOTE = 0x22;

@@ -77,5 +77,5 @@ export interface TypeStore {
   changed(root: number): boolean;
   changedSilently(root: number): boolean;
   changedKey(): boolean;
-  removeLocated(): boolean;
+  removeLocated(isEmptied?: boolean): boolean;
 }

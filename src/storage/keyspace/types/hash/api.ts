@@ -387,7 +387,7 @@ export class Hashes {
       wasThere = this.#readTime();
     }
     if (hash.size === 1) {
-      if (!store.removeLocated()) return wasThere;
+      if (!store.removeLocated(true)) return wasThere;
     } else {
       if (store.keeping) this.#keep(key, keyStart, keyEnd, field, fieldStart, fieldEnd, false);
       if (store.large.any) store.large.beforeElement(root, field, fieldStart, fieldEnd);

@@ -65,7 +65,7 @@ export class JsonDocuments {
       end - start === old.length &&
       this.#map.size === Math.sign(old.length)
     ) {
-      if (!store.removeLocated()) return;
+      if (!store.removeLocated(true)) return;
     } else {
       if (store.large.any)
         store.large.beforeElement(root, pageName(page).bytes, 0, PAGE_NAME_BYTES);

@@ -112,7 +112,7 @@ export class Sets {
     set.open(root);
     if (set.size === 1) {
       if (!set.has(member, memberStart, memberEnd)) return false;
-      if (!store.removeLocated()) return true;
+      if (!store.removeLocated(true)) return true;
     } else {
       if (store.large.any) store.large.beforeElement(root, member, memberStart, memberEnd);
       if (!set.remove(root, member, memberStart, memberEnd)) return false;

@@ -266,7 +266,7 @@ export class SortedSets {
     set.open(root);
     if (set.size === 1) {
       if (!set.find(member, memberStart, memberEnd)) return false;
-      store.removeLocated();
+      store.removeLocated(true);
     } else {
       if (store.large.any) store.large.beforeElement(root, member, memberStart, memberEnd);
       if (!set.remove(root, member, memberStart, memberEnd)) return false;
