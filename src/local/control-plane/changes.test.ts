@@ -25,6 +25,7 @@ test.for([
     false,
     { pointInTimeRecovery: { retentionDays: 1 } },
   ],
+  ['changeCaptures', false, { changeCaptures: [{ name: 'orders' }] }],
   ['aclName, users', false, { aclName: 'staff' }],
   ['durability', true, { durability: 'async' }],
   ['clusterMode', true, { clusterMode: false }],

@@ -38,7 +38,7 @@ export function withLiveChanges(
   wanted: ClusterDefinition,
 ): ClusterDefinition {
   const { pointInTimeRecovery: _, follow: _follow, ...was } = running.spec;
-  const { spec: desired, acl, users, archiveLocation, source, inactive } = wanted;
+  const { spec: desired, acl, users, captures, archiveLocation, source, inactive } = wanted;
   const spec = {
     ...was,
     // Members in standalone mode would not redirect clients to other shards.
@@ -49,12 +49,23 @@ export function withLiveChanges(
     aclName: desired.aclName,
     parameterGroupName: desired.parameterGroupName,
     parameters: desired.parameters,
+    changeCaptures: desired.changeCaptures,
     backups: desired.backups,
     ...(desired.follow && { follow: desired.follow }),
     ...(desired.pointInTimeRecovery && { pointInTimeRecovery: desired.pointInTimeRecovery }),
   };
   const encryptionKey = running.encryptionKey && (wanted.encryptionKey ?? running.encryptionKey);
-  return { ...running, spec, acl, users, archiveLocation, source, inactive, encryptionKey };
+  return {
+    ...running,
+    spec,
+    acl,
+    users,
+    captures,
+    archiveLocation,
+    source,
+    inactive,
+    encryptionKey,
+  };
 }
 
 /** Returns the names of the fields and parts that differ and have an effect. */
