@@ -117,7 +117,7 @@ export function desiredOf(
   const source = resolveOrKeep(running?.source, refusals, (problem) =>
     resolveSource(spec, objects.secrets, problem),
   );
-  const captures = capturesOf(spec, kept, refusals);
+  const captures = capturesOf(spec, kept, running, refusals);
   const { name, namespace = 'default' } = metadata;
   const version = group && {
     name: group.metadata.name,
@@ -153,14 +153,21 @@ function resolveOrKeep<T>(
   return problems.size === 0 ? resolved : (applied ?? null);
 }
 
+/** More memory counts only after the members have restarted. */
 function capturesOf(
   spec: MemoryClusterSpec,
   kept: Settings | null,
+  running: ClusterDefinition | null,
   refusals: Refusal[],
 ): readonly CaptureDefinition[] {
-  const resources = dataResources({ ...spec, nodeType: '' }, {});
-  const limitBytes = 'refused' in resources ? 0 : (parseQuantity(resources.limits.memory) ?? 0);
-  const memoryBytes = keyMemoryFor(limitBytes, spec);
+  const memoryOf = (one: MemoryClusterSpec): number => {
+    const resources = dataResources({ ...one, nodeType: '' }, {});
+    return keyMemoryFor(
+      'refused' in resources ? 0 : (parseQuantity(resources.limits.memory) ?? 0),
+      one,
+    );
+  };
+  const memoryBytes = Math.min(memoryOf(spec), memoryOf(running?.spec ?? spec));
   const { captures, errors } = decideCaptures(
     spec.changeCaptures,
     kept?.captures ?? [],

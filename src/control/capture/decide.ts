@@ -37,7 +37,10 @@ export function decideCaptures(
   if (tooLarge === '') return { captures, errors };
   return {
     captures: asked.flatMap(({ name }) => appliedAs(name)),
-    errors: [...errors, `changeCaptures: ${tooLarge}; lower maxBytes, or add memory`],
+    errors: [
+      ...errors,
+      `changeCaptures: ${tooLarge}; lower maxBytes, or add memory and let the members restart`,
+    ],
   };
 }
 

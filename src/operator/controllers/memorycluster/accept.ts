@@ -12,7 +12,11 @@ import { truncatedList } from '#api/truncated-list.ts';
 import { fieldAt, isRecord, listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { CaptureDefinition } from '#protocol/capture/definition.ts';
-import { decideCaptures, whyCapturesDoNotFit } from '#control/capture/decide.ts';
+import {
+  type CapturesDecision,
+  decideCaptures,
+  whyCapturesDoNotFit,
+} from '#control/capture/decide.ts';
 import { splitNames } from '#control/resources/certificate-names.ts';
 import { ENCRYPTION_VOLUME } from '#control/resources/member.ts';
 import {
@@ -129,15 +133,7 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
     ...spec,
     ...patch,
   });
-  const { captures, errors } = decideCaptures(
-    spec.changeCaptures,
-    observed.settings?.captures ?? [],
-    keyMemoryFor(
-      bytesOf(resources.data.limits.memory),
-      { ...spec, ...patch },
-      hasWideUnits(observed),
-    ),
-  );
+  const { captures, errors } = evaluateCaptures(observed, { ...spec, ...patch }, resources.data);
   refusals.push(
     ...tooSmall,
     ...errors.map((message) => ({ reason: 'CaptureRefused', message }) as const),
@@ -279,6 +275,25 @@ function evaluateRestoreSource({ restore, live }: Observed, isNew: boolean): rea
 function isEncrypted(set: KubeObject): boolean {
   const volumes = listAt(set, 'spec', 'template', 'spec', 'volumes');
   return volumes.some((volume) => stringAt(volume, 'name') === ENCRYPTION_VOLUME);
+}
+
+/** More memory counts only after the members have restarted, because a larger reservation would displace their keys. */
+function evaluateCaptures(
+  observed: Observed,
+  spec: MemoryClusterSpec,
+  { limits }: ContainerResources,
+): CapturesDecision {
+  const running = [...observed.members.values()].map(({ status }) =>
+    status?.kind === 'data'
+      ? (status.maxResidentBytes ?? 0) || status.maxmemoryBytes || Infinity
+      : Infinity,
+  );
+  const planned = keyMemoryFor(bytesOf(limits.memory), spec, hasWideUnits(observed));
+  return decideCaptures(
+    spec.changeCaptures,
+    observed.settings?.captures ?? [],
+    Math.min(planned, ...running),
+  );
 }
 
 function evaluateResources(

@@ -102,3 +102,16 @@ test('the memory limit cannot fall below twice the size of the captures', () => 
     /^limits\.memory stays 1Gi, not 400Mi: the captures reserve 100Mi/,
   );
 });
+
+test('a capture cannot reserve memory that the running members do not have yet', () => {
+  const cluster = new SimulatedCluster()
+    .setStatus(PRIMARY, { maxmemoryBytes: 192 * 2 ** 20 })
+    .write({
+      changeCaptures: [{ name: 'orders', maxBytes: '200Mi' }],
+      resources: { limits: { memory: '2Gi' } },
+      storage: { size: '8Gi' },
+    });
+  expect(reasonOf(cluster.reconcile().status, 'Accepted')).toBe('CaptureRefused');
+  cluster.setStatus(PRIMARY, { maxmemoryBytes: 2 ** 30 });
+  expect(step(cluster)).toContain('store-settings 2');
+});
