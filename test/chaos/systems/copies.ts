@@ -81,7 +81,7 @@ export async function compareCopies(copies: Copies): Promise<void> {
   });
 }
 
-async function primariesOf(cluster: LocalCluster): Promise<string[]> {
+export async function primariesOf(cluster: LocalCluster): Promise<string[]> {
   const shards = new Set(cluster.members().map(({ shard }) => shard));
   const names = await Promise.all([...shards].map((shard) => cluster.primaryOf(shard)));
   if (names.includes(null)) throw new Error(`a shard of ${cluster.name} has no primary`);
@@ -120,20 +120,23 @@ function readsOf(key: string): readonly Command[] {
     : [['GET', key]];
 }
 
+/** Yields all keys of one primary, except those of the change capture. */
+export async function* scanApplication(connection: Connection): AsyncGenerator<string[]> {
+  let cursor = '0';
+  do {
+    const [next, keys] = await connection.call<[string, string[]]>(['SCAN', cursor, 'COUNT', 200]);
+    yield keys.filter((key) => !key.startsWith('__changes__:'));
+    cursor = next;
+  } while (cursor !== '0');
+}
+
 /** Reads all keys from the primaries of a cluster. */
 async function contentsOf(primaries: readonly Connection[]): Promise<Contents> {
   const digests = new Map<string, string>();
   let hasColdValues = false;
   const values = new Map<string, number>();
   for (const connection of primaries) {
-    let cursor = '0';
-    do {
-      const [next, keys] = await connection.call<[string, string[]]>([
-        'SCAN',
-        cursor,
-        'COUNT',
-        200,
-      ]);
+    for await (const keys of scanApplication(connection)) {
       const readKey = async (key: string): Promise<void> => {
         const reads = [...readsOf(key), ['PEXPIRETIME', key]];
         const replies = await Promise.all(reads.map((one) => connection.call<Value>(one)));
@@ -142,8 +145,7 @@ async function contentsOf(primaries: readonly Connection[]): Promise<Contents> {
           values.set(key, WORKLOADS.documents.read(key).resultOf(replies[0])[0]);
       };
       await Promise.all(keys.map(readKey));
-      cursor = next;
-    } while (cursor !== '0');
+    }
     const coldBytes = Number(
       infoField(await connection.call(['INFO', 'everything']), 'tier_cold_bytes') ?? 0,
     );

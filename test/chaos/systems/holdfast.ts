@@ -1,13 +1,16 @@
 /**
- * The system under test: a cluster with TLS, encryption, users, indexes, data tiering and an archive, and its standby.
+ * The system under test: a cluster with TLS, encryption, users, indexes, data tiering, a change capture and an
+ * archive, and its standby.
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Prng } from '#base/prng.ts';
 import { Connection } from '#clients/redis/connection.ts';
+import { urlEndpoint } from '#clients/redis/endpoint.ts';
 import { hasCode } from '#clients/redis/errors.ts';
 import { openSocket } from '#clients/redis/socket.ts';
 import type { SeenMember } from '#control/topology/shard.ts';
+import { backfillCapture } from '#copy/capture/backfill.ts';
 import { type ClusterEvent, LocalCluster } from '#local/cluster.ts';
 import { clusterFiles, writeFile } from '#local/files.ts';
 import { LOOPBACK } from '#local/ports.ts';
@@ -18,7 +21,8 @@ import { INDEXES } from '../load/workloads.ts';
 import type { Options } from '../options.ts';
 import { pick } from '../plan.ts';
 import type { Timeline } from '../report/timeline.ts';
-import { compareCopies } from './copies.ts';
+import { CAPTURE, Consumer } from './consumer.ts';
+import { compareCopies, primariesOf, scanApplication } from './copies.ts';
 import {
   define,
   type Desired,
@@ -63,6 +67,7 @@ export class Holdfast implements System, Administration {
   readonly #members: Members;
   readonly #main: LocalCluster;
   readonly #standby: LocalCluster;
+  readonly #consumer: Consumer;
   /** The shards that have lost no volume since the last recovery. */
   #intact = new Set<string>();
   #desired: Desired;
@@ -94,6 +99,8 @@ export class Holdfast implements System, Administration {
           throw isExcused ? new Error(error.message) : error;
         }),
     };
+    const connect = (address: string) => this.#logIn('admin', address, this.#main.ca ?? '');
+    this.#consumer = new Consumer({ ...this.route, connect }, timeline, !options.upgrade);
   }
 
   async start(): Promise<void> {
@@ -115,6 +122,7 @@ export class Holdfast implements System, Administration {
       });
     }
     await this.recover(false);
+    this.#consumer.start();
   }
 
   hosts(): Host[] {
@@ -149,6 +157,10 @@ export class Holdfast implements System, Administration {
   async compareCopies(): Promise<void> {
     const { folder, timeline } = this.#options;
     const { active, offered } = this.#desired;
+    await this.#consumer.compare(
+      () => this.#applicationKeys(),
+      () => this.#backfill(),
+    );
     const timeMs = Date.now();
     await this.#untilReplicated(timeMs);
     const keys = join(folder, 'archive-key');
@@ -167,6 +179,7 @@ export class Holdfast implements System, Administration {
   }
 
   async stop(keepsData: boolean): Promise<void> {
+    await this.#consumer.stop();
     await Promise.all(this.#clusters.map((cluster) => cluster.stop()));
     await this.#members.close();
     if (!keepsData) rmSync(this.#options.folder, { recursive: true });
@@ -211,6 +224,24 @@ export class Holdfast implements System, Administration {
   get #seenMembers(): SeenMember[] {
     const shards = this.#clusters.flatMap(({ observation }) => observation?.shards ?? []);
     return shards.flatMap(({ members }) => members);
+  }
+
+  async #applicationKeys(): Promise<string[]> {
+    const keys: string[] = [];
+    for (const address of await primariesOf(this.#main)) {
+      const connection = await this.#logIn('admin', address, this.#main.ca ?? '');
+      const pages = await Array.fromAsync(scanApplication(connection)).finally(() =>
+        connection.close(),
+      );
+      keys.push(...pages.flat());
+    }
+    return keys;
+  }
+
+  async #backfill(): Promise<void> {
+    const access = { password: passwordOf('admin', this.#desired.active), ca: this.#main.ca ?? '' };
+    const endpoint = urlEndpoint(`rediss://admin@${await this.route.guess()}`, access);
+    await backfillCapture(endpoint, CAPTURE.name, () => {});
   }
 
   #create(role: keyof typeof BASE_PORTS): LocalCluster {

@@ -6,6 +6,7 @@ import { API_VERSION } from '#api/kinds.ts';
 import { type ClusterDefinition, defineClusters } from '#local/definition.ts';
 import { loadManifests } from '#local/manifest/manifest.ts';
 import { PREFIX } from '../load/workloads.ts';
+import { CAPTURE } from './consumer.ts';
 
 export type Role = 'main' | 'standby' | 'restored';
 
@@ -43,7 +44,7 @@ export function writeManifest(folder: string, role: Role, desired: Desired): str
   // Each retained segment is an open file. With the default retention, their number would grow for hours, like a leak.
   const pointInTimeRecovery = { retentionDays: 1, intervalSeconds: 1, logRetention: '96Mi' };
   const own = {
-    main: { numShards, backups, pointInTimeRecovery },
+    main: { numShards, backups, pointInTimeRecovery, changeCaptures: [CAPTURE] },
     standby: { numReplicasPerShard: 0, follow: { archive: { clusterName: 'main', backups } } },
     restored: { numReplicasPerShard: 0 },
   }[role];

@@ -22,7 +22,7 @@ const SURVIVOR = 'main-0002-001';
 const NO_SPACE = /ENOSPC|no space left/i;
 const REPLACED = /restarting as a new member/;
 /** Replaces the resident limit of the manifest, so that most documents are cold. */
-const RESIDENT_BYTES = 32 * MIB;
+const RESIDENT_BYTES = 40 * MIB;
 /**
  * Far below its limit, a member keeps garbage and free pages, which would hide a leak or look like one. The launcher
  * releases both at this interval, so that the member's lowest resident size is the memory in use.
