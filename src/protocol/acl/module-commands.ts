@@ -1,5 +1,10 @@
-/** Lists the commands that Redis and Valkey provide as modules, in the notation of redis-commands.ts. */
+/** Lists CAPTURE and the commands that Redis and Valkey provide as modules, in the notation of redis-commands.ts. */
 export const MODULE_TABLE = `
+capture -2 slow
+capture|emit 4 write,admin,slow,dangerous r:3
+capture|help 2 slow
+capture|status 2 admin,slow,dangerous
+capture|synced 4 write,admin,slow,dangerous w:2
 bf.add 3 write,slow,bloom rw:1
 bf.card 2 read,fast,bloom r:1
 bf.exists 3 read,slow,bloom r:1
