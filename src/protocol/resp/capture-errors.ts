@@ -10,6 +10,7 @@ export const CAPTURE_ERRORS = {
     `ERR change capture '${name}' declares this group; remove it from spec.changeCaptures first`,
   flush:
     'ERR FLUSHALL, FLUSHDB and SWAPDB are refused while a change capture exists; remove it from spec.changeCaptures first',
+  swap: 'ERR SWAPDB is refused while the stream of a removed change capture exists; delete the stream first',
   noPermission: (name: string): string =>
     `NOPERM No permissions to read all keys of change capture '${name}'`,
   trimmed:

@@ -58,6 +58,16 @@ test('earlier prefixes still protect the events after a change or a removal, als
   });
 });
 
+test('the stream of a removed capture cannot leave database 0', () => {
+  const scene = started().declare([], { users });
+  expect(scene.run('SWAPDB 0 1')).toMatch(/^ERR SWAPDB is refused/);
+  for (const line of [`MOVE ${STREAM} 1`, `COPY ${STREAM} other DB 1`, `RENAME ${STREAM} other`])
+    expect(scene.run('AUTH half any', line)).toMatch(/^NOPERM/);
+  scene.run('AUTH reader any', `DEL ${STREAM}`);
+  scene.pass(100);
+  expect(scene.run('SWAPDB 0 1')).toBe('OK');
+});
+
 test('internal keys need access to all keys, and no client may change them', () => {
   const scene = started();
   const [state] = scene.run('KEYS __changes__:c:0:state:*') as string[];

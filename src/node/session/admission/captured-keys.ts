@@ -50,6 +50,11 @@ export function admitCapturedKeys(
     reply.limitError(CAPTURE_ERRORS.flush, 'capture');
     return false;
   }
+  // The state that limits a stream's readers is found only in database 0.
+  if (entry.fullName === 'swapdb' && captures.reserved.hasStreams()) {
+    reply.error(CAPTURE_ERRORS.swap);
+    return false;
+  }
   if (!entry.looksUpKeys) return true;
   const { keyAt } = entry;
   const count = keyAt > 0 ? 1 : extractKeys(entry.spec, args, positions) ? positions.count : 0;

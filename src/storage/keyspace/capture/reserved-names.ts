@@ -58,6 +58,15 @@ export class ReservedNames {
     return readState(this.#parts, new PartitionKeys(db, name.text, partition).state);
   }
 
+  /** Returns true if this shard has a stream of any capture, even of a removed one. */
+  hasStreams(): boolean {
+    for (const name of this.all) {
+      for (let partition = 0; partition < MAX_PARTITIONS; partition++)
+        if (this.stateOf(name, partition) !== null) return true;
+    }
+    return false;
+  }
+
   /**
    * Ends the streams beyond the first `partitions` with a gap. Their state stays until a client deletes them, because
    * it limits who may read them. A capture without partitions also loses its outboxes, and finally its name.
