@@ -103,6 +103,12 @@ test('an epoch begins after a restore', () => {
   expect(scene.lines()).toEqual(['start restore', 'set a 1']);
 });
 
+test('a restore is reported even if the definition arrives later', () => {
+  const scene = started();
+  moveToCluster(scene.declare([]), 'restored');
+  expect(scene.declare([{}]).lines().at(-1)).toBe('start restore');
+});
+
 test.each([
   ['a planned switchover continues the epoch', 'token', []],
   ['a forced promotion begins an epoch', '', ['start forced-promotion']],

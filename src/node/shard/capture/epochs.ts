@@ -115,10 +115,10 @@ function reasonOf(
   sources: readonly Source[],
   broken: readonly [string, Source] | undefined,
 ): StartReason | null {
+  if (state !== null && state.clusterId !== clusterId && promotion === 'none') return 'restore';
   if (state === null || state.phase === 'closed' || epoch === 0)
     return sources.every(({ coversPromotion }) => coversPromotion) ? 'promotion' : 'created';
-  if (state.clusterId !== clusterId && promotion !== 'planned')
-    return promotion === 'none' ? 'restore' : 'forced-promotion';
+  if (state.clusterId !== clusterId && promotion !== 'planned') return 'forced-promotion';
   if (state.filter !== filter) return 'definition';
   if (broken === undefined)
     return sources.every((one) => one.coversPromotion) ? null : 'definition';

@@ -105,7 +105,7 @@ export class CaptureService implements CaptureShard, SenderHost, ReceiverHost {
     const captures = this.#captures;
     if (this.#term === 0 || !captures.isInUse || this.#member.gate.isLocked) return;
     const nowMs = this.#clock.monotonicMs();
-    if (captures.needsCleanUp && !this.holdsWrites(-1)) this.#cleanUp();
+    if (this.#needsCleanUp && !this.holdsWrites(-1)) this.#cleanUp();
     if (nowMs >= this.#helloAtMs) this.#sendHellos(nowMs);
     this.#receiver.run(nowMs);
     for (let at = 0; at < this.#senders.length; at++) {
@@ -119,7 +119,7 @@ export class CaptureService implements CaptureShard, SenderHost, ReceiverHost {
   dueInMs(nowMs: number): number {
     if (this.#term === 0 || !this.#captures.isInUse) return Infinity;
     const isBusy =
-      this.#captures.needsCleanUp ||
+      this.#needsCleanUp ||
       this.#receiver.hasWork ||
       this.#senders.some((senders) => senders.some(({ hasWork }) => hasWork));
     return isBusy ? 0 : Math.max(1, this.#helloAtMs - nowMs);
@@ -223,6 +223,11 @@ export class CaptureService implements CaptureShard, SenderHost, ReceiverHost {
 
   sendReply(memberId: string, reply: Reply): void {
     this.#send(memberId, reply);
+  }
+
+  /** A restored shard has its streams before its first settings, which may define them. */
+  get #needsCleanUp(): boolean {
+    return this.#captures.needsCleanUp && this.#settings !== null;
   }
 
   get #blocker(): 'following' | 'olderMembers' | null {
