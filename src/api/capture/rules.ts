@@ -9,7 +9,7 @@ export const changeCaptureRules: readonly Rule<MemoryClusterSpec>[] = [
     field: 'changeCaptures',
     cel: "!has(self.changeCaptures) || size(self.changeCaptures) == 0 || self.durability == 'sync'",
     message:
-      'changeCaptures requires durability sync, because a consumer must not read a write that is lost later',
+      'a change capture requires durability sync, because a consumer must not read a write that is lost later',
     check: (self) => self.changeCaptures.length === 0 || self.durability === 'sync',
   }),
   transition({

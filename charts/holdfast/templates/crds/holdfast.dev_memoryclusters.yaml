@@ -2060,7 +2060,7 @@ spec:
                   message: "dataTiering cannot be added or removed: restore a snapshot into a new cluster, or create a standby"
                   fieldPath: .dataTiering
                 - rule: "!has(self.changeCaptures) || size(self.changeCaptures) == 0 || self.durability == 'sync'"
-                  message: changeCaptures requires durability sync, because a consumer must not read a write that is lost later
+                  message: a change capture requires durability sync, because a consumer must not read a write that is lost later
                   fieldPath: .changeCaptures
                 - rule: "!has(self.changeCaptures) || !has(oldSelf.changeCaptures) || self.changeCaptures.all(one, oldSelf.changeCaptures.all(old, old.name != one.name || old.partitions == one.partitions))"
                   message: "the partitions of a capture cannot be changed: add a capture with another name"
