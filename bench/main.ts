@@ -10,6 +10,7 @@ import { addressUnits } from './groups/address-units.ts';
 import { archive } from './groups/archive.ts';
 import { backups } from './groups/backups.ts';
 import { blocking } from './groups/blocking.ts';
+import { capture } from './groups/capture.ts';
 import { connectionStorms } from './groups/connection-storms.ts';
 import { defaultShard } from './groups/default-shard.ts';
 import { delays } from './groups/delays.ts';
@@ -72,6 +73,7 @@ const GROUPS: readonly Group[] = [
   returning,
   backups,
   archive,
+  capture,
   follow,
   migration,
   search,

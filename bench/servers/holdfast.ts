@@ -42,6 +42,8 @@ export interface HoldfastOptions {
   /** Switches point-in-time recovery on. The server's processes then include the archiver. */
   readonly isArchived?: true;
   readonly isStandalone?: true;
+  /** As in a manifest. */
+  readonly changeCaptures?: readonly object[];
   /** The loopback port of a Redis server that the cluster follows. */
   readonly followedPort?: number;
   /** Replaces open access. Unlike a manifest, it allows users without TLS. */
@@ -176,6 +178,7 @@ export function benchDefinition({
   isArchived,
   isStandalone,
   followedPort,
+  changeCaptures = [],
 }: HoldfastOptions): ClusterDefinition {
   const manifest = {
     apiVersion: 'holdfast.dev/v1alpha1',
@@ -185,6 +188,7 @@ export function benchDefinition({
       numShards: shards,
       tlsEnabled: tls,
       durability,
+      changeCaptures,
       numReplicasPerShard: voters === 1 || withoutReplica === true ? 0 : 1,
       ...(!hasDefaultSize && {
         resources: { limits: { memory } },
