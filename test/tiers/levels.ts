@@ -57,7 +57,7 @@ export const GATE: Level = {
       budgetMinutes: 6,
       tier: 'system',
       files: [
-        ...filesIn('sim', 'sim', 'rules', 'mutants'),
+        ...filesIn('sim', 'sim', 'rules', 'mutants', 'capture/access', 'capture/events'),
         ...filesIn('operator-sim', 'seeds'),
         ...filesIn('package', 'first-run'),
         ...testsIn('test/fuzz/native-io', 'test/fuzz/sessions', 'test/released'),
