@@ -211,6 +211,35 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
     await client.call('DEL', key);
   });
 
+  test.each(['Gap', 'Refuse'])(
+    'a stalled consumer of a change capture causes %s',
+    async (whenFull) => {
+      const declare = async (captures: string): Promise<void> => {
+        const manifest = MANIFEST.replace(
+          '  aclName',
+          `  changeCaptures: [${captures}]\n  aclName`,
+        );
+        await cluster.follow(defineClusters(parseManifests('test', manifest))[0]);
+        await cluster.refresh();
+        await cluster.ready();
+      };
+      const client = await logIn();
+      await client.call('DEL', 'large');
+      await declare(`{name: all, groups: [stalled], whenFull: ${whenFull}}`);
+      // The events of these writes are twice the memory limit.
+      await client.exchange(
+        pipeline(128_000, (i) => ['SET', `captured:${i % 100}`, 'v'.repeat(8000)]),
+      );
+      const state = whenFull === 'Gap' ? 'gap' : 'full';
+      expect(await client.call('CAPTURE', 'STATUS')).toContain(`"state":"${state}"`);
+      await declare('');
+      const keys = times(100, (i) => `captured:${i}`);
+      expect(await client.call('DEL', '__changes__:all:0', ...keys)).toBe(':101');
+      expect(await client.call('SET', 'large', Buffer.alloc(32 * MIB, 'l'))).toBe('+OK');
+    },
+    120_000,
+  );
+
   describe.each([1, 10])('input times %i', (scale) => {
     test(`x${scale} SETBIT and SETRANGE at a huge offset are refused`, async () => {
       const client = await logIn();
