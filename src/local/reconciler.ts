@@ -351,7 +351,8 @@ export class Reconciler {
       return describeLoss(definition.name, this.#options.files, shard) ?? 'has no primary yet';
     for (const { name, kind, status } of members) {
       if (status?.ready !== true) return `${name} is not ready yet`;
-      if (kind === 'data' && lacksSettings(status, settings)) return `${name} has old settings`;
+      if (kind === 'data' && status.settingsRevision < settings.revision)
+        return `${name} has old settings`;
     }
     return membership?.step === 'wait' ? membership.why : null;
   }

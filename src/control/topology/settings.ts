@@ -94,7 +94,7 @@ export function hasAsyncMember(shards: readonly Pick<ShardView, 'members'>[]): b
   );
 }
 
-/** True if the member has not applied `settings` yet. The primary receives them, and replicas get them from the log. */
+/** True if the primary must receive `settings`. Replicas get them from the log, without fields that it has dropped. */
 export function lacksSettings(status: AppliedSettings, settings: Settings): boolean {
   return status.settingsRevision < settings.revision || hasDroppedFields(status, settings);
 }

@@ -1,7 +1,7 @@
 /** Computes the condition `TokenLoginReady`. Pure. */
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import { truncatedList } from '#api/truncated-list.ts';
-import { hasTokenUser, lacksSettings } from '#control/topology/settings.ts';
+import { hasTokenUser } from '#control/topology/settings.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ObservedTokenKeys } from '#operator/controllers/memorycluster/observed.ts';
 import type { SettingsPlan } from '#operator/controllers/memorycluster/membership/member-requests.ts';
@@ -29,7 +29,10 @@ export function tokenLoginReady(
     const message = `these members need an upgrade to accept tokens: ${truncatedList(outdated.map(({ member }) => member))}`;
     return { type, status: 'False', reason: 'MembersOutdated', message };
   }
-  if (applied < settings.revision || serving.some((status) => lacksSettings(status, settings))) {
+  const lacksKeys = serving.some(
+    (one) => one.settingsRevision < settings.revision || one.hasTokenTrust === false,
+  );
+  if (applied < settings.revision || lacksKeys) {
     return {
       type,
       status: 'False',
