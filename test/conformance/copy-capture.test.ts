@@ -2,9 +2,11 @@
  * Tests `holdfast copy --capture` and `holdfast capture backfill` on real servers. A comparison that is independent of
  * `src/copy` decides. SEED repeats a run. COPY_KEYS sets the number of keys of the first test, which prints its pause.
  */
+import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { Cluster, Redis } from 'ioredis';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Prng } from '#base/prng.ts';
@@ -15,6 +17,8 @@ import { copyEndpoints, type CopyOptions } from '#copy/copy.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
+import { lineOf, withReal } from '../docs/excerpts.ts';
+import { ROOT } from '../docs/pages.ts';
 import { contentOf, mutate, populate } from './copy-faults/dataset.ts';
 import { follow, run, startTestSource, untilMatch } from './following.ts';
 import { hasServer } from './oracles.ts';
@@ -143,6 +147,30 @@ test(`keys move under writes, and the pause reads only the changed ones (SEED=${
   expect(isScanned).toBe(false);
   await expectSameContent(source, target);
   expect(await compareEndpoints(source.endpoint, target.endpoint)).toMatchObject({ examples: [] });
+});
+
+test('the commands of the manual backfill a capture and copy from one', async () => {
+  const orders = { name: 'orders', prefixes: ['order:'] };
+  const [source, target] = await Promise.all([
+    standalone(ALL, { changeCaptures: [ALL, orders] }),
+    peer(),
+  ]);
+  await source.client.mset('order:1', 'a', 'user:1', 'b');
+  const [from, to] = [source, target].map(
+    ({ client }) => `redis://127.0.0.1:${client.options.port}`,
+  );
+  const shell = async (line: string): Promise<string> => {
+    const [, ...args] = line.trim().split(' ');
+    return (await promisify(execFile)(join(ROOT, 'bin/holdfast'), args, { cwd: temporaryFolder() }))
+      .stdout;
+  };
+  const backfill = lineOf('docs/how-to/change-capture.md', 'holdfast capture backfill');
+  expect(await shell(withReal(backfill, { shop: from }))).toContain('1 read events');
+  const events = await source.client.xrange('__changes__:orders:0', '-', '+');
+  expect(events.map(([, fields]) => fields[1])).toEqual(['start', 'set', 'read', 'synced']);
+  const line = lineOf('docs/how-to/change-capture.md', '--capture all');
+  await shell(`${withReal(line, { shop: from, 'rediss://new.example': to })} --writes-stopped`);
+  expect((await target.client.keys('*')).sort()).toEqual(['order:1', 'user:1']);
 });
 
 test('changes that the capture has dropped cause another comparison', async () => {
