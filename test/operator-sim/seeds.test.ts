@@ -12,7 +12,7 @@ test(`the operator keeps its rules under generated mistakes (SEED=${SEED})`, asy
   expect(output).toMatch(/^first seed: \d+\n[1-9]\d* seeds, 0 with violations/);
 }, 300_000);
 
-const NEWER_FIELDS = ['maxConnections', 'electionTimeoutMs', 'maxStallMs'];
+const NEWER_FIELDS = ['maxConnections', 'electionTimeoutMs', 'maxStallMs', 'changeCaptures'];
 
 test('NEWER_FIELDS has every field that would change the runs of the seeds below', () => {
   expect(fieldNames.difference(new Set(NEWER_FIELDS)).size).toBe(50);
