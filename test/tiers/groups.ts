@@ -95,6 +95,7 @@ export const E2E_IN_OWN_NAMESPACE = filesIn(
   'adoption',
   'apply-errors',
   'bad-manifests',
+  'change-capture',
   'connecting',
   'console',
   'deletion',
