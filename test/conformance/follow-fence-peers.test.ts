@@ -104,7 +104,7 @@ test('Sentinels may use different addresses for the primary', async () => {
 
 test('the Sentinel permissions in the manual suffice', async () => {
   const { source, contact, peer } = await withTwoSentinels();
-  const page = await readFile('docs/how-to/migrate-from-redis.md', 'utf8');
+  const page = await readFile('docs/reference/migration.md', 'utf8');
   const permissions = /On each Sentinel, the user needs `(.*?)`/.exec(page)?.[1];
   for (const node of [contact, peer])
     await run(node, `ACL SETUSER default -sentinel ${permissions}`);
