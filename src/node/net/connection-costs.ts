@@ -1,4 +1,4 @@
-/** States the memory of an idle connection with its session. docs/reference/limits.md has the measurement. */
+/** States the memory of an idle connection with its session. See docs/internals/sessions.md#client-memory. */
 import type { IoPath } from '#node/io/transport.ts';
 
 const KIB = 1024;
