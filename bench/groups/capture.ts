@@ -90,12 +90,11 @@ function on({ port, title }: Server): Run {
 async function drain(port: number): Promise<number> {
   const endpoint = urlEndpoint(`redis://127.0.0.1:${port}`);
   const source = new Client('source', endpoint, await discover(endpoint, endpoint.seeds));
-  const sides = { source, target: source };
   try {
     const startMs = performance.now();
-    await untilRelayed(sides, NAME, () => null);
+    await untilRelayed(source, NAME, () => null);
     const seconds = (performance.now() - startMs) / 1000;
-    const streams = (await reportsOf(sides, NAME)).flatMap((report) => report.streams);
+    const streams = (await reportsOf(source, NAME)).flatMap((report) => report.streams);
     if (streams.some(({ gaps }) => gaps > 0)) throw new Error('the capture had a gap');
     return seconds;
   } finally {

@@ -167,13 +167,13 @@ async function compareKeys(
     ))
       record(result, difference, describeKey(key));
   };
-  for await (const keys of scanKeys(sides, source)) {
+  for await (const keys of scanKeys(source)) {
     const unproven = await workers.inBatches(keys, (batch) => withoutEqualSmallKeys(sides, batch));
     await confirmed(unproven, false, options.repair);
     result.keys += keys.length;
     options.onProgress?.(`compared ${result.keys} of about ${source.keyCount} keys`);
   }
-  for await (const keys of scanKeys(sides, target)) {
+  for await (const keys of scanKeys(target)) {
     const unknown = await workers.inBatches(keys, (batch) => source.withoutExisting(batch));
     await confirmed(unknown, true, options.repairExtra);
     options.onProgress?.(`scanning the target: ${result.extra} extra keys`);

@@ -127,7 +127,7 @@ class Copy {
     const { source, target } = this.#sides;
     const { existing, parallel, onProgress } = this.#options;
     const saved = await this.#journal.load();
-    const content = await describeContent(this.#sides, target);
+    const content = await describeContent(target);
     if (saved !== null && content !== null) await this.#checkResumedSource(saved.checkpoint);
     else await this.#checkSource();
     if (content === null) {
@@ -136,8 +136,7 @@ class Copy {
     }
     // FLUSHALL keeps function libraries, so they do not show that the source is intact.
     const isEmpty =
-      !(await hasKeys(this.#sides, source)) &&
-      (target.keyCount > 0 || (await describeContent(this.#sides, source)) === null);
+      !(await hasKeys(source)) && (target.keyCount > 0 || (await describeContent(source)) === null);
     if (existing === 'mirror' && isEmpty) {
       throw new RefusedError(
         'the source has no keys, so --mirror would delete all data of the target: check the source',
@@ -206,7 +205,7 @@ class Copy {
   async #scan(cursors: Cursors): Promise<void> {
     const { source } = this.#sides;
     let count = 0;
-    for await (const keys of scanKeys(this.#sides, source, cursors)) {
+    for await (const keys of scanKeys(source, cursors)) {
       await this.#copy(keys);
       this.#saveCheckpoint(cursors);
       await this.#copyChanges();

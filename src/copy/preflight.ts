@@ -11,8 +11,8 @@ const PROBE_TTL_MS = 60_000;
 const MAX_NAMED = 3;
 
 /** Names the keys and function libraries of a side, or returns null if it has none. */
-export async function describeContent(sides: Sides, client: Client): Promise<string | null> {
-  const keyCount = (await hasKeys(sides, client)) ? client.keyCount : 0;
+export async function describeContent(client: Client): Promise<string | null> {
+  const keyCount = (await hasKeys(client)) ? client.keyCount : 0;
   const libraries = [...(await librariesOf(client)).keys()];
   const parts = libraries.slice(0, MAX_NAMED).map((name) => `function library ${quote(name)}`);
   if (libraries.length > MAX_NAMED) parts.push(`${libraries.length - MAX_NAMED} more libraries`);

@@ -1,5 +1,5 @@
 /** Iterates over the keys of all primaries and databases of one side. */
-import { type Client, type Key, retrying, type Sides } from './client/client.ts';
+import { type Client, type Key, retrying } from './client/client.ts';
 
 export const PAGE_KEYS = 1000;
 export const DEFAULT_PARALLEL = 256;
@@ -8,13 +8,9 @@ export const DEFAULT_PARALLEL = 256;
 export type Cursors = Record<string, string>;
 
 /** Yields one page from all primaries at a time, and advances `cursors` past it. A key can appear in several pages. */
-export async function* scanKeys(
-  sides: Sides,
-  client: Client,
-  cursors: Cursors = {},
-): AsyncGenerator<Key[]> {
+export async function* scanKeys(client: Client, cursors: Cursors = {}): AsyncGenerator<Key[]> {
   for (;;) {
-    const pages = await retrying(sides, () => nextPages(client, cursors));
+    const pages = await retrying(client, () => nextPages(client, cursors));
     if (pages.length === 0) return;
     for (const { id, cursor } of pages) cursors[id] = cursor;
     yield pages.flatMap(({ keys }) => keys);
@@ -22,10 +18,10 @@ export async function* scanKeys(
 }
 
 /** The number of keys in INFO includes those of change captures. */
-export async function hasKeys(sides: Sides, client: Client): Promise<boolean> {
+export async function hasKeys(client: Client): Promise<boolean> {
   if (client.topology.primaries.every(({ captures }) => (captures ?? []).length === 0))
     return client.keyCount > 0;
-  for await (const keys of scanKeys(sides, client)) if (keys.length > 0) return true;
+  for await (const keys of scanKeys(client)) if (keys.length > 0) return true;
   return false;
 }
 

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Endpoint } from '#clients/redis/endpoint.ts';
 import { hasCode, ReplyError, TransientError } from '#clients/redis/errors.ts';
 import { Refusal } from '#clients/redis/reply-parser.ts';
-import { Client, type Key, retrying, type Sides } from '#copy/client/client.ts';
+import { Client, type Key, retrying } from '#copy/client/client.ts';
 import { discover } from '#copy/client/topology.ts';
 import { CopyError } from '#copy/errors.ts';
 import { scanKeys } from '#copy/scan.ts';
@@ -27,38 +27,38 @@ export async function backfillCapture(
 ): Promise<BackfillResult> {
   const source = new Client('source', endpoint, await discover(endpoint, endpoint.seeds));
   try {
-    return await new Backfill({ source, target: source }, name, onProgress).run();
+    return await new Backfill(source, name, onProgress).run();
   } finally {
     await source.close();
   }
 }
 
 class Backfill {
-  readonly #sides: Sides;
+  readonly #source: Client;
   readonly #name: string;
   readonly #onProgress: (line: string) => void;
   #streams: readonly StreamStatus[] = [];
   #checkedAtMs = 0;
   #events = 0;
 
-  constructor(sides: Sides, name: string, onProgress: (line: string) => void) {
-    this.#sides = sides;
+  constructor(source: Client, name: string, onProgress: (line: string) => void) {
+    this.#source = source;
     this.#name = name;
     this.#onProgress = onProgress;
   }
 
   async run(): Promise<BackfillResult> {
-    const { source } = this.#sides;
+    const source = this.#source;
     const prefixes = await this.#untilOpen();
     // A scan can miss the keys of a slot that moves.
     for (let migrations = -1; migrations !== source.migrations; await this.#check(true)) {
       ({ migrations } = source);
-      for await (const keys of scanKeys(this.#sides, source)) {
+      for await (const keys of scanKeys(source)) {
         await this.#emit(keys.filter(({ name }) => prefixes.some((one) => name.startsWith(one))));
         this.#onProgress(`sent ${this.#events} keys`);
       }
     }
-    await untilRelayed(this.#sides, this.#name, () => this.#onProgress(WAITING));
+    await untilRelayed(this.#source, this.#name, () => this.#onProgress(WAITING));
     for (const stream of this.#streams) await this.#markSynced(stream);
     return {
       events: this.#events,
@@ -69,7 +69,7 @@ class Backfill {
   /** Waits until no stream has a gap, and returns the prefixes of the capture. */
   async #untilOpen(): Promise<string[]> {
     for (; ; await delay(CHECK_INTERVAL_MS)) {
-      const reports = await reportsOf(this.#sides, this.#name);
+      const reports = await reportsOf(this.#source, this.#name);
       this.#streams = reports.flatMap(({ streams }) => streams);
       const { prefixes } = reports[0].definition;
       if (this.#streams.every(({ state }) => state !== 'gap'))
@@ -84,7 +84,7 @@ class Backfill {
     let left = keys;
     await this.#check(false);
     while (left.length > 0) {
-      left = await retrying(this.#sides, () => this.#tryEmit(left));
+      left = await retrying(this.#source, () => this.#tryEmit(left));
       if (left.length === 0) return;
       this.#onProgress(`sent ${this.#events} keys; ${WAITING}`);
       await Promise.all([this.#check(false), delay(BACKLOG_WAIT_MS)]);
@@ -93,7 +93,7 @@ class Backfill {
 
   /** Returns the keys that must wait for a smaller backlog. */
   async #tryEmit(keys: readonly Key[]): Promise<Key[]> {
-    const { source } = this.#sides;
+    const source = this.#source;
     const replies = await source.pipeline(keys, ({ name }) => [
       ['CAPTURE', 'EMIT', this.#name, name],
     ]);
@@ -115,8 +115,8 @@ class Backfill {
   /** Stops early if `synced` would be refused, and notices moved slots. */
   async #check(isForced: boolean): Promise<void> {
     if (!isForced && performance.now() - this.#checkedAtMs < CHECK_INTERVAL_MS) return;
-    await retrying(this.#sides, () => this.#sides.source.refresh());
-    const streams = (await reportsOf(this.#sides, this.#name)).flatMap((one) => one.streams);
+    await retrying(this.#source, () => this.#source.refresh());
+    const streams = (await reportsOf(this.#source, this.#name)).flatMap((one) => one.streams);
     const broken = streams.find(
       ({ key, epoch, state }) =>
         state === 'gap' || !this.#streams.some((one) => one.key === key && one.epoch === epoch),
@@ -126,9 +126,9 @@ class Backfill {
   }
 
   async #markSynced({ key, epoch }: StreamStatus): Promise<void> {
-    const stream = this.#sides.source.key({ database: 0, name: key });
+    const stream = this.#source.key({ database: 0, name: key });
     try {
-      await retrying(this.#sides, () => stream('CAPTURE SYNCED', epoch));
+      await retrying(this.#source, () => stream('CAPTURE SYNCED', epoch));
     } catch (error) {
       throw hasCode(error, 'EPOCH') ? interruption(key) : error;
     }

@@ -83,7 +83,7 @@ export class CapturedChanges {
 
   /** Waits until the events of all earlier writes are in the streams. */
   async flush(): Promise<void> {
-    await untilRelayed(this.#sides, this.#name, () => this.receive());
+    await untilRelayed(this.#sides.source, this.#name, () => this.receive());
   }
 
   take(): Key[] {
@@ -126,7 +126,7 @@ export class CapturedChanges {
 
   /** Returns the first entry of a range for each stream, after it has checked that the capture omits no change. */
   async #firstEntries(command: string, from: string, to: string): Promise<[string, Entry][]> {
-    const reports = await reportsOf(this.#sides, this.#name);
+    const reports = await reportsOf(this.#sides.source, this.#name);
     if (reports.some(({ definition }) => definition.prefixes.length + definition.ops.length > 0)) {
       throw new RefusedError(
         `change capture ${quote(this.#name)} omits changes: use a capture without prefixes and ops`,

@@ -3,16 +3,15 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { quote } from '#base/printable.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { ifSupported, RefusedError, TransientError } from '#clients/redis/errors.ts';
-import { type Client, retrying, type Sides } from '#copy/client/client.ts';
+import { type Client, retrying } from '#copy/client/client.ts';
 import type { CaptureStatus } from '#protocol/capture/status.ts';
 
 const POLL_MS = 5;
 const MAX_POLL_MS = 250;
 
 /** Returns one report for each primary of the source. Together they cover all slots, and all streams have started. */
-export function reportsOf(sides: Sides, name: string): Promise<CaptureStatus[]> {
-  const { source } = sides;
-  return retrying(sides, async () => {
+export function reportsOf(source: Client, name: string): Promise<CaptureStatus[]> {
+  return retrying(source, async () => {
     const { primaries } = source.topology;
     const found = await Promise.all(
       primaries.map(({ address }) => reportAt(source, address, name)),
@@ -50,16 +49,16 @@ async function reportAt(
 
 /** Waits until the events of all earlier writes are in their streams. `onWait` runs before each further check. */
 export async function untilRelayed(
-  sides: Sides,
+  source: Client,
   name: string,
   onWait: () => unknown,
 ): Promise<void> {
-  let reports = await reportsOf(sides, name);
+  let reports = await reportsOf(source, name);
   const newestId = Math.max(...reports.map(({ newestOutboxId }) => newestOutboxId));
   const isWaiting = (one: CaptureStatus): boolean =>
     one.outboxEvents > 0 && one.oldestOutboxId <= newestId;
   for (let waitMs = POLL_MS; reports.some(isWaiting); waitMs = Math.min(2 * waitMs, MAX_POLL_MS)) {
     await Promise.all([onWait(), delay(waitMs)]);
-    reports = await reportsOf(sides, name);
+    reports = await reportsOf(source, name);
   }
 }

@@ -60,13 +60,13 @@ export class Verification {
     const { source, target } = this.#sides;
     const { repair, repairExtra, afterPage, onProgress } = this.#options;
     const migrations = source.migrations + target.migrations;
-    for await (const keys of scanKeys(this.#sides, source)) {
+    for await (const keys of scanKeys(source)) {
       await this.#repair(await this.#differing(keys), repair);
       this.#result.keys += keys.length;
       onProgress?.(`compared ${this.#result.keys} of about ${source.keyCount} keys`);
       if (!(await afterPage())) return false;
     }
-    for await (const keys of scanKeys(this.#sides, target)) {
+    for await (const keys of scanKeys(target)) {
       const unknown = await this.#workers.inBatches(keys, (batch) => source.withoutExisting(batch));
       if (repairExtra === undefined) this.#noteExtra(await this.#differing(unknown));
       else await this.#repair(unknown, repairExtra);

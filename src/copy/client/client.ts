@@ -310,11 +310,11 @@ export async function refreshBoth({ source, target }: Sides): Promise<void> {
   await Promise.all([source.refresh(), target.refresh()]);
 }
 
-/** Repeats idempotent `work` through failovers and slot migrations. */
-export function retrying<T>(sides: Sides, work: () => Promise<T>): Promise<T> {
+/** Repeats idempotent `work` through failovers and slot migrations of the clients that it uses. */
+export function retrying<T>(used: Client | Sides, work: () => Promise<T>): Promise<T> {
   const isTransient = (error: unknown): boolean => error instanceof TransientError;
   return retry(isTransient, RETRY_PERIOD_MS, async (isRetry) => {
-    if (isRetry) await refreshBoth(sides);
+    if (isRetry) await (used instanceof Client ? used.refresh() : refreshBoth(used));
     return await work();
   });
 }
