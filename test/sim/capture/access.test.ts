@@ -43,6 +43,26 @@ test('a reader needs access to the stream and to every prefix, and a writer need
   expect(scene.run('CAPTURE STATUS')).toMatch(/^NOPERM/);
 });
 
+test('ACL DRYRUN agrees with the command, also after the capture is changed or removed', () => {
+  const scene = started();
+  const [state] = scene.run('KEYS __changes__:c:0:state:*') as string[];
+  expect(scene.run(`ACL DRYRUN half XLEN ${STREAM}`)).toBe(
+    "User half has no permissions to read all keys of change capture 'c'",
+  );
+  for (const captures of [[{ prefixes: ['a:', 'b:'] }], [{ prefixes: ['a:'] }], []]) {
+    scene.declare(captures, { users });
+    for (const line of [...READS, `GET ${state}`, `EXISTS a:1 ${STREAM}`, 'GET a:1', 'PING']) {
+      for (const { name } of users) {
+        const reply = scene.run(`AUTH ${name} any`, line);
+        const isDenied = typeof reply === 'string' && reply.startsWith('NOPERM');
+        expect(scene.run('AUTH default any', `ACL DRYRUN ${name} ${line}`)).toMatch(
+          isDenied ? /^User .* no permissions/ : /^OK$/,
+        );
+      }
+    }
+  }
+});
+
 test('earlier prefixes still protect the events after a change or a removal, also on a replica', () => {
   const scene = started();
   const [shard] = scene.shards;

@@ -1,5 +1,7 @@
 /** Implements ACL DRYRUN, which checks whether a user may run a command, without running it. */
+import { mayReadCapture } from '#engine/commands/capture/access.ts';
 import { serverCommand } from '#engine/commands/define.ts';
+import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
 import { type DeniedAt, checkPermissions, describeDenial } from '#engine/commands/permissions.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { findRedisCommand } from '#engine/commands/unsupported-commands.ts';
@@ -8,15 +10,17 @@ import { ERRORS } from '#protocol/resp/errors.ts';
 import { entryOf, tail } from './command-argument.ts';
 
 const deniedAt: DeniedAt = { argument: 0 };
+const keys = new KeyPositions();
 
-function run({ args, reply, node }: CommandContext): void {
+function run({ args, reply, node, keyspace: { captures } }: CommandContext): void {
   const user = node.users.find(args.text(2));
   if (user === undefined) {
     reply.error(ERRORS.userNotFound(args.text(2)));
     return;
   }
   const given = tail(args, 3, new Arguments());
-  const entry = entryOf(given, node.commands) ?? findRedisCommand(given, node.commands.catalog);
+  const supported = entryOf(given, node.commands);
+  const entry = supported ?? findRedisCommand(given, node.commands.catalog);
   if (entry === undefined) {
     reply.error(ERRORS.commandNotFound(args.text(3)));
     return;
@@ -27,11 +31,21 @@ function run({ args, reply, node }: CommandContext): void {
     return;
   }
   const denial = checkPermissions(user, entry, given, deniedAt);
-  if (denial === null) {
-    reply.ok();
+  if (denial !== null) {
+    reply.bulkText(describeDenial(denial, user.name, entry, given, deniedAt.argument, true));
     return;
   }
-  reply.bulkText(describeDenial(denial, user.name, entry, given, deniedAt.argument, true));
+  const count = supported?.looksUpKeys && extractKeys(entry.spec, given, keys) ? keys.count : 0;
+  for (const at of keys.positions.slice(0, count)) {
+    const name = captures.reserved.find(given.bytes, given.start(at), given.end(at));
+    if (name && !mayReadCapture(captures, name, captures.reserved.kind, user, entry, given)) {
+      reply.bulkText(
+        `User ${user.name} has no permissions to read all keys of change capture '${name.text}'`,
+      );
+      return;
+    }
+  }
+  reply.ok();
 }
 
 export const aclDryRun = serverCommand({

@@ -2,12 +2,10 @@
  * Checks a command against the change captures, directly before it runs, whether it comes from a client, a transaction
  * or a script, or was blocked. It protects the captures' keys, and refuses writes whose events have no room.
  */
-import { latin1, utf8 } from '#base/bytes.ts';
+import { mayReadCapture } from '#engine/commands/capture/access.ts';
 import type { CommandEntry } from '#engine/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
-import { mayUsePrefixes } from '#engine/commands/permissions.ts';
 import type { ClientState } from '#node/session/connection/client-state.ts';
-import { KEY_READ } from '#protocol/acl/selector.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { CAPTURE_ERRORS } from '#protocol/resp/capture-errors.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
@@ -32,7 +30,6 @@ const GROUP_COMMANDS: ReadonlySet<string> = new Set([
   'xnack',
   'xreadgroup',
 ]);
-const ALL_KEYS = [''];
 
 const positions = new KeyPositions();
 
@@ -102,7 +99,10 @@ function checkReserved(
   at: number,
 ): string | null {
   const { kind } = captures.reserved;
-  if (!client.user.unrestricted && !mayRead(captures, name, kind, client, entry, args)) {
+  if (
+    !client.user.unrestricted &&
+    !mayReadCapture(captures, name, kind, client.user, entry, args)
+  ) {
     client.logDenied('key', entry, args, at);
     return CAPTURE_ERRORS.noPermission(name.text);
   }
@@ -120,24 +120,6 @@ function checkReserved(
     fullName === 'del' || fullName === 'unlink' || (fullName === 'rename' && at === 1);
   if (removes && isUnused(captures, name, kind, args.text(at))) return null;
   return CAPTURE_ERRORS.reservedKey(name.text);
-}
-
-/** Returns true if the user could read the captured keys themselves. Outboxes need access to all keys. */
-function mayRead(
-  captures: Captures,
-  name: CaptureName,
-  kind: number,
-  { user }: Client,
-  entry: CommandEntry,
-  args: Arguments,
-): boolean {
-  const state = kind === INTERNAL ? null : captures.reserved.stateOf(name, kind);
-  const declared = captures.definitions.find((one) => one.name === name.text)?.prefixes;
-  const prefixes =
-    kind === INTERNAL || declared?.length === 0
-      ? ALL_KEYS
-      : [...(declared ?? []), ...(state?.prefixes ?? [])].map((prefix) => latin1(utf8(prefix)));
-  return mayUsePrefixes(user, entry, args.text(1), prefixes, KEY_READ);
 }
 
 /** Returns true for the stream of a removed capture, and for a client's key that is in the way of a new one. */
