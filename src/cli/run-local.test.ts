@@ -184,3 +184,20 @@ test('a cluster with two shards is backed up although its manifest asks for stan
   expect(await run.ended).toBe(0);
   expect(run.stdout).toMatch(/snapshot monday: shop.* 0 keys/);
 }, 240_000);
+
+test('the partitions of a capture change neither in a running cluster nor across a restart', async () => {
+  const saveCapture = (name: string, partitions: number) =>
+    save(cluster('shop', { changeCaptures: [{ name, partitions }] }));
+  const refusal = 'spec.changeCaptures[orders].partitions cannot be changed: set it to 2';
+  saveCapture('orders', 2);
+  const run = local();
+  await run.until('Running until Ctrl-C');
+  saveCapture('orders', 3);
+  await run.until(refusal);
+  await run.stop();
+  const again = local('--once');
+  expect(await again.ended).not.toBe(0);
+  expect(again.stderr).toContain(refusal);
+  saveCapture('other', 3);
+  expect(await local('--once').ended).toBe(0);
+}, 240_000);

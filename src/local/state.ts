@@ -202,10 +202,15 @@ function portsBeside({ root }: ClusterFiles): readonly number[] {
 
 /** Returns no ports if the state file is missing or damaged. */
 export function storedPorts(files: ClusterFiles): readonly number[] {
+  return portsOf(Object.values(intactState(files)?.ports ?? {}));
+}
+
+/** Returns null if the state file is missing or damaged. */
+export function intactState(files: ClusterFiles): ClusterState | null {
   try {
-    return existsSync(files.state) ? portsOf(Object.values(readState(files)?.ports ?? {})) : [];
+    return existsSync(files.state) ? readState(files) : null;
   } catch (error) {
-    if (error instanceof DamagedFileError) return [];
+    if (error instanceof DamagedFileError) return null;
     throw error;
   }
 }

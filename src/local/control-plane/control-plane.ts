@@ -22,7 +22,7 @@ import { type ClusterContext, ClusterController } from './cluster-controller.ts'
 import { type PlaneContext, subjectOf } from './context.ts';
 import { FileStore, NAMESPACE } from './file-store.ts';
 import { reconcileGroups } from './groups.ts';
-import { manifestObjects } from './manifest-objects.ts';
+import { checkPartitions, manifestObjects } from './manifest-objects.ts';
 import { type SnapshotContext, SnapshotController } from './snapshot-controller.ts';
 import { startInOrder, startOnFreePorts, type StartOptions } from './start-options.ts';
 
@@ -111,6 +111,7 @@ export class LocalControlPlane {
       ? selfContained(given)
       : { manifests: given, unrestored: [] };
     const objects = manifestObjects(this.store, manifests, !manifestsOnly);
+    checkPartitions(directory, manifests);
     const added = [...manifests.clusters.keys()].filter((name) => !this.#lockedClusters.has(name));
     if (manifestsOnly && added.length > 0) {
       this.#unlocks.push(await lockClusters(directory, added));

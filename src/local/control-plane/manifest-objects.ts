@@ -5,7 +5,9 @@ import { ANNOTATIONS } from '#api/names.ts';
 import { describeErrors, parseManifest } from '#api/schema/parse.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { defineClusters } from '#local/definition.ts';
+import { clusterFiles } from '#local/files.ts';
 import { ManifestError, type Manifests, type Secret } from '#local/manifest/manifest.ts';
+import { intactState } from '#local/state.ts';
 import { type FileStore, NAMESPACE } from './file-store.ts';
 
 /**
@@ -33,6 +35,21 @@ export function manifestObjects(
   problems.push(...refusedChanges(store, manifests, restarts));
   if (problems.length > 0) throw new ManifestError(problems);
   return objects;
+}
+
+/** Throws {@link ManifestError}. Compares with the applied settings, because no manifest is kept between runs. */
+export function checkPartitions(directory: string, { clusters }: Manifests): void {
+  const problems = [...clusters].flatMap(([cluster, { spec }]) =>
+    (intactState(clusterFiles(directory, cluster))?.settings?.captures ?? [])
+      .filter(({ name, partitions }) =>
+        spec.changeCaptures.some((one) => one.name === name && one.partitions !== partitions),
+      )
+      .map(
+        ({ name, partitions }) =>
+          `MemoryCluster/${cluster}: spec.changeCaptures[${name}].partitions cannot be changed: set it to ${partitions}, or add a capture with another name`,
+      ),
+  );
+  if (problems.length > 0) throw new ManifestError(problems);
 }
 
 /** A truncated file can be valid, so a change must neither stop a cluster nor remove its authentication. */
