@@ -1,5 +1,5 @@
 /** Tests `holdfast local` with several clusters and Snapshots in its manifests. */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, globSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -200,4 +200,22 @@ test('the partitions of a capture change neither in a running cluster nor across
   expect(again.stderr).toContain(refusal);
   saveCapture('other', 3);
   expect(await local('--once').ended).toBe(0);
+}, 240_000);
+
+test('status shows the backlog of a capture while the cluster runs', async () => {
+  const args = [join(import.meta.dirname, 'main.ts'), 'status', 'shop', '--data', '.data'];
+  const status = (...flags: string[]) =>
+    spawnSync(process.execPath, [...args, ...flags], { cwd: folder, encoding: 'utf8' });
+  save(cluster('shop', { changeCaptures: [{ name: 'orders', groups: ['warehouse'] }] }));
+  const run = local();
+  await run.until('Running until Ctrl-C');
+  await expect.poll(() => call(basePort, 'XLEN', '__changes__:orders:0'), PATIENTLY).toBe(1);
+  await call(basePort, 'SET', 'greeting', 'hello');
+  expect(status().stdout).toMatch(/__changes__:orders:0 +0001 +open +2 .* warehouse/);
+  expect(JSON.parse(status('-o', 'json').stdout)).toMatchObject({
+    healthy: true,
+    changeCaptures: { streams: [{ backlogEvents: 2 }] },
+  });
+  await run.stop();
+  expect(status()).toMatchObject({ status: 1, stdout: 'shop: not running\n' });
 }, 240_000);

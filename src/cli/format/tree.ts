@@ -1,5 +1,5 @@
 /** Formats a cluster view as a tree of shards and members, followed by problems, progress and events. */
-import { CAPTURE_HEADINGS, captureRows } from '#management/model/captures.ts';
+import { CAPTURE_HEADINGS, captureRows, type CapturesView } from '#management/model/captures.ts';
 import type { ClusterView, Finding, MemberView } from '#management/model/cluster.ts';
 import { ago, size } from '#management/model/units.ts';
 import { followLines } from './following.ts';
@@ -26,7 +26,7 @@ export function treeOf(cluster: ClusterView, options: TreeOptions): string[] {
     ...section('warnings', cluster.advice.flatMap(findingLines)),
     ...section('following', cluster.follow === null ? [] : followLines(cluster.follow, nowMs)),
     ...section('point-in-time recovery', archive === null ? [] : archiveLines(archive, nowMs)),
-    ...section('change capture', captureLines(cluster)),
+    ...section('change capture', captureLines(cluster.changeCaptures)),
     ...section('to connect', connectionLines(cluster)),
     ...section(
       'recent events',
@@ -47,7 +47,7 @@ function section(title: string, lines: readonly string[]): string[] {
   return lines.length === 0 ? [] : [`${title}:`, ...lines.map((line) => `  ${line}`)];
 }
 
-function captureLines({ changeCaptures }: ClusterView): string[] {
+export function captureLines(changeCaptures: CapturesView): string[] {
   const rows = captureRows(changeCaptures);
   const head = CAPTURE_HEADINGS.map((heading) => heading.toUpperCase());
   return rows.length === 0 ? [] : columns([head, ...rows]);

@@ -21,8 +21,8 @@ import { asResource } from './admission.ts';
 import { runStoreJob } from './context.ts';
 import type { LocalControlPlane } from './control-plane.ts';
 import { type FileStore, NAMESPACE } from './file-store.ts';
+import { scrape } from './member-metrics.ts';
 
-const SCRAPE_TIMEOUT_MS = 5000;
 /** Log files are not rotated, so only their end is read. */
 const LOG_TAIL_BYTES = 256 * 1024;
 
@@ -86,10 +86,8 @@ export class LocalPlatform implements Platform {
   }
 
   async metrics(cluster: KubeObject, member: string): Promise<string> {
-    const url = `http://${LOOPBACK}:${this.#portsOf(cluster, member).metrics}/metrics`;
-    const signal = AbortSignal.timeout(SCRAPE_TIMEOUT_MS);
-    const response = await fetch(url, { signal }).catch(() => null);
-    if (response?.ok === true) return await response.text();
+    const metrics = await scrape(this.#portsOf(cluster, member));
+    if (metrics !== null) return metrics;
     throw new ManagementError('unavailable', 'the member does not respond');
   }
 

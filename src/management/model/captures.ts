@@ -12,8 +12,11 @@ export interface CapturesView {
   readonly outboxes: readonly InShard<CaptureOutbox>[];
 }
 
-export function capturesView({ object, metrics }: ObservedCluster): CapturesView {
-  const reports = (object.status?.shards ?? []).flatMap(({ name: shard, members }) => {
+export function capturesView(
+  shards: readonly { name: string; members: readonly { name: string }[] }[],
+  metrics: ObservedCluster['metrics'],
+): CapturesView {
+  const reports = shards.flatMap(({ name: shard, members }) => {
     const all = members.flatMap(({ name }) => metrics.get(name) ?? []);
     // A deposed primary reports its captures until it learns of the new term.
     const latest = Math.max(...all.map(({ term }) => term));

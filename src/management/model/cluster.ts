@@ -182,7 +182,7 @@ export function clusterView(observed: ObservedCluster): ClusterView {
     ...fullMemory(observed),
     ...slowDisks(observed),
   ];
-  const changeCaptures = capturesView(observed);
+  const changeCaptures = capturesView(shardsOf(object), observed.metrics);
   const unhealthy = members
     .filter(({ trouble }) => trouble !== '')
     .map(({ name, trouble }) => `${name}: ${trouble}`);

@@ -1,6 +1,7 @@
 /** The forms of `promote`, `demote` and `status` for local mode, which `--data` selects. */
 import { DATA_FLAG } from '#cli/commands/local.ts';
 import { followLines } from '#cli/format/following.ts';
+import { captureLines } from '#cli/format/tree.ts';
 import { EXIT_CODES, KUBE_OPTIONS, oneCluster, wantsJson, writeJson } from '#cli/kube.ts';
 import {
   CommandError,
@@ -9,6 +10,7 @@ import {
   type ParsedFlags,
   type Subcommand,
 } from '#cli/subcommand.ts';
+import { readCaptures } from '#local/control-plane/member-metrics.ts';
 import { isRunning, readFollowRecord } from '#local/following/record.ts';
 import { findClusterFiles, requestStore } from '#local/following/request-store.ts';
 import { ManagementError } from '#management/errors.ts';
@@ -33,22 +35,37 @@ export function localRoleChange(
 
 export const localStatus: LocalForm = localForm(
   'status',
-  'With `--data`, show how a local cluster follows its source: the preflight findings, the progress and the lag.',
+  'With `--data`, show the change capture backlog of a local cluster, and how it follows its source: the preflight findings, the progress and the lag.',
   {},
   printStatus,
 );
 
-function printStatus(directory: string, name: string, options: ParsedFlags): void {
-  const record = readFollowRecord(findClusterFiles(directory, name));
+async function printStatus(directory: string, name: string, options: ParsedFlags): Promise<void> {
+  const files = findClusterFiles(directory, name);
+  const captures = await readCaptures(files);
+  const record = readFollowRecord(files);
   const { status, condition } = record;
-  const follow = status && followView({ metadata: {}, status: { follow: status } });
-  if (!follow || condition === null)
-    throw new CommandError(`${name} does not follow another database`, EXIT.unknown);
-  const running = isRunning(record);
-  const healthy = running && HEALTHY_REASONS.includes(condition.reason);
-  const headline = `${name}: ${running ? condition.message : 'not running; this is its last state'}`;
-  if (wantsJson(options)) writeJson({ name, running, healthy, condition, follow });
-  else process.stdout.write(`${[headline, ...followLines(follow, Date.now())].join('\n  ')}\n`);
+  const follow = condition && status && followView({ metadata: {}, status: { follow: status } });
+  if (!follow && captures === null)
+    throw new CommandError(
+      `${name} does not follow another database and has no change capture`,
+      EXIT.unknown,
+    );
+  const running = isRunning(record) || captures?.running === true;
+  // The captures of a following cluster start at its promotion.
+  const closed = follow && condition.reason !== 'Promoted' ? 0 : (captures?.closedStreams ?? 0);
+  const healthy =
+    running && closed === 0 && (!follow || HEALTHY_REASONS.includes(condition.reason));
+  const stopped = follow ? 'not running; this is its last state' : 'not running';
+  const lines = [
+    `${name}: ${running ? (condition?.message ?? 'running') : stopped}`,
+    ...(follow ? followLines(follow, Date.now()) : []),
+    ...(captures ? captureLines(captures.view) : []),
+    ...(running && closed > 0 ? [`capture streams that are not open: ${closed}`] : []),
+  ];
+  if (wantsJson(options))
+    writeJson({ name, running, healthy, condition, follow, changeCaptures: captures?.view });
+  else process.stdout.write(`${lines.join('\n  ')}\n`);
   if (!healthy) process.exitCode = EXIT.failed;
 }
 
