@@ -1,6 +1,6 @@
 /** Checks conventions that apply to every source file, and that generated files are up to date. */
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { renderArchiverMetrics } from '#backup/archiver/generate.ts';
 import { generatedFiles as alertFiles } from '#monitoring/alerts/generate.ts';
@@ -15,6 +15,7 @@ import { REPOSITORY_FILES, ROOT } from '../tiers/test-files.ts';
 const sources = REPOSITORY_FILES.filter((file) =>
   /^(?:src|test|bench|tools)\/.*\.tsx?$/.test(file),
 );
+const productSources = sources.filter((file) => file.startsWith('src/'));
 
 function read(file: string): string {
   return readFileSync(join(ROOT, file), 'utf8');
@@ -70,6 +71,19 @@ test('comment lines, which the formatter does not wrap, are at most 120 columns'
       .map(({ at }) => `${file}:${at + 1}`),
   );
   expect(long).toEqual([]);
+});
+
+test('no file is named utils, helpers, common or types', () => {
+  const utilityFiles = productSources.filter((file) =>
+    /\/(?:utils?|helpers?|common|types)\.ts$/.test(file),
+  );
+  expect(utilityFiles).toEqual([]);
+});
+
+test('no folder outside commands has more than 21 source files', () => {
+  const files = productSources.filter((file) => !/\.test\.ts$|^src\/engine\/commands\//.test(file));
+  const folders = [...Map.groupBy(files, (file) => dirname(file))];
+  expect(folders.filter(([, inside]) => inside.length > 21).map(([folder]) => folder)).toEqual([]);
 });
 
 test('every Markdown file has one title', () => {

@@ -1,6 +1,6 @@
 /** Programs depend on libraries, and not on each other. Tests are exempt, because they combine programs on purpose. */
 import { globSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 
 const src = join(import.meta.dirname, '../../src');
@@ -55,8 +55,8 @@ test('programs import only libraries, and libraries import only those below them
     const from = ownerOf(file);
     const below = PROGRAMS.includes(from) ? LIBRARIES : LIBRARIES.slice(0, LIBRARIES.indexOf(from));
     const text = readFileSync(join(src, file), 'utf8');
-    for (const [, path] of text.matchAll(/\b(?:from |import\(|import )'#([^']+)'/g)) {
-      const to = ownerOf(path);
+    for (const [, path] of text.matchAll(/\b(?:from |import\(|import )'([#.][^']+)'/g)) {
+      const to = ownerOf(path.startsWith('#') ? path.slice(1) : join(dirname(file), path));
       if (to !== from && !below.includes(to)) upward.add(`${from} → ${to}`);
     }
   }
