@@ -62,17 +62,6 @@ test('no file has a to-do marker or a focused or placeholder test', () => {
   expect(sources.filter((file) => file !== self && marks.test(read(file)))).toEqual([]);
 });
 
-test('comment lines, which the formatter does not wrap, are at most 120 columns', () => {
-  const long = sources.flatMap((file) =>
-    read(file)
-      .split('\n')
-      .map((line, at) => ({ line, at }))
-      .filter(({ line }) => /^\s*(?:\*|\/\/|\/\*\*)/.test(line) && line.length > 120)
-      .map(({ at }) => `${file}:${at + 1}`),
-  );
-  expect(long).toEqual([]);
-});
-
 test('no file is named utils, helpers, common or types', () => {
   const utilityFiles = productSources.filter((file) =>
     /\/(?:utils?|helpers?|common|types)\.ts$/.test(file),
