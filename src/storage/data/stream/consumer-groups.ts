@@ -174,10 +174,6 @@ export class ConsumerGroups {
     return this.goToConsumer(this.#consumerIndex + 1);
   }
 
-  get hasConsumer(): boolean {
-    return this.#consumer !== 0;
-  }
-
   /** The number by which pending entries refer to the current consumer, or {@link ANY_CONSUMER} if none is selected. */
   get consumerNumber(): number {
     return this.#consumer === 0 ? ANY_CONSUMER : this.#word(this.#consumer, NUMBER);

@@ -141,18 +141,6 @@ export class Streams {
     return this.#entries.nextField();
   }
 
-  /** Counts the entries from `from` to `to` inclusive, up to `maxCount`. This moves the cursor. */
-  countBetween(from: StreamId, to: StreamId, maxCount: number): number {
-    const entries = this.#entries;
-    let count = 0;
-    let more = entries.seek(from);
-    while (more && count < maxCount && entries.id.compare(to) <= 0) {
-      count++;
-      more = entries.next();
-    }
-    return count;
-  }
-
   /** Counts the entries with a lower ID, by whole nodes. This moves the cursor. */
   countBelow(id: StreamId): number {
     const { root, length } = this.#stream;
