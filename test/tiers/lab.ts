@@ -1,13 +1,12 @@
 /**
  * Starts the lab, a Kubernetes cluster on this machine, and builds the images for it. The lab is the executable that
- * `HOLDFAST_LAB` names, by default `../shared/lab/lab`. It keeps running afterward.
+ * `HOLDFAST_LAB` names. It keeps running afterward.
  */
-import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Environment, succeeds } from './commands.ts';
-import { ROOT } from './test-files.ts';
 
-const LAB = process.env['HOLDFAST_LAB'] ?? join(ROOT, '../shared/lab/lab');
+const LAB = process.env['HOLDFAST_LAB'] ?? '';
 
 /** Writes the environment of the end-to-end tier to the file "$1", as JSON. */
 const PREPARE = `set -e
@@ -24,7 +23,7 @@ node --print 'JSON.stringify(process.env)' >"$1"`;
  */
 export async function prepareLab(folder: string): Promise<Environment | null> {
   const isChosen = ['KUBECONFIG', 'E2E_DRIVER'].some((name) => (process.env[name] ?? '') !== '');
-  if (isChosen || !existsSync(LAB)) return {};
+  if (isChosen || LAB === '') return {};
   const [log, result] = ['lab.log', 'lab.json'].map((name) => join(folder, name));
   const output = openSync(log, 'w');
   const isUp = await succeeds(['sh', '-c', PREPARE, 'sh', result], { E2E_DRIVER: LAB }, output);
