@@ -17,7 +17,8 @@ jobs:
     # The oracles are the packages of Debian 12. Tests of full disks and partitions mount volumes and create namespaces.
     container:
       image: buildpack-deps:bookworm
-      options: --privileged --sysctl net.ipv6.conf.all.disable_ipv6=0
+      # Without an init process, nothing reaps orphans, and the tests that wait for one to exit time out.
+      options: --init --privileged --sysctl net.ipv6.conf.all.disable_ipv6=0
     steps:
     - uses: actions/checkout@v4
       with: {fetch-depth: 0}

@@ -19,6 +19,7 @@ test.skipIf(!existsSync(ACTIONLINT))('actionlint accepts the workflows', () => {
 interface Job {
   readonly uses?: string;
   readonly needs?: string;
+  readonly container?: { readonly options?: string };
   readonly with?: { readonly level: string; readonly parts: string };
   readonly strategy?: { readonly matrix: { readonly part?: readonly string[] } };
   readonly steps?: readonly { readonly uses?: string; readonly run?: string }[];
@@ -55,6 +56,13 @@ test('every job sets up Node before it runs a command', () => {
     return before?.some(({ uses }) => uses?.startsWith('actions/setup-node@')) === false;
   });
   expect(without.map(([name]) => name)).toEqual([]);
+});
+
+test('every job container has an init process that reaps orphans', () => {
+  const jobs = WORKFLOWS.flatMap((path) => Object.values(read(path).jobs));
+  const containers = jobs.flatMap(({ container }) => container ?? []);
+  expect(containers).not.toEqual([]);
+  for (const { options = '' } of containers) expect(options.split(' ')).toContain('--init');
 });
 
 test('pull requests run every part of the gate', () => {
