@@ -24,7 +24,7 @@ data:
     {{- .Files.Get "files/take-over.mjs" | nindent 4 }}
   {{- range $found }}
   {{ . }}.yaml: |
-    {{- include . $ | nindent 4 }}
+    {{- include "holdfast.crd" (list $ .) | nindent 4 }}
   {{- end }}
 ---
 apiVersion: v1
