@@ -1,5 +1,6 @@
 /** The tests that need no Kubernetes. Each group in test/tiers/groups.ts is one project. */
 import { configDefaults, defineConfig } from 'vitest/config';
+import { scaledTimeout } from './src/base/testing/seeds.ts';
 import { LOCAL_GROUPS } from './test/tiers/groups.ts';
 import { TierReporter } from './test/tiers/reporter.ts';
 
@@ -32,7 +33,9 @@ export default defineConfig({
         exclude: [...configDefaults.exclude, ...exclude],
         sequence: { groupOrder: phase },
         // These system tests are long, and may get only part of a CPU in CI.
-        testTimeout: name.startsWith('system:') && workers !== 'serial' ? 300_000 : 60_000,
+        testTimeout: scaledTimeout(
+          name.startsWith('system:') && workers !== 'serial' ? 300_000 : 60_000,
+        ),
         ...WORKERS[workers],
       },
     })),

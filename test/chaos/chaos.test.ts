@@ -6,12 +6,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { SEED } from '#base/testing/seeds.ts';
 import { lineOf } from '../docs/excerpts.ts';
 import { missingForChaos } from './machine/tools.ts';
 import { FAULT_KINDS } from './plan.ts';
 
 const IS_FULL = process.env['CHAOS_FULL'] === '1';
-const SEED = process.env['SEED'] ?? `${1 + (Date.now() % 1_000_000)}`;
 const NOT_LINEARIZABLE = /VIOLATION: the history is not linearizable/;
 
 /** Runs a line of the manual with further options. */

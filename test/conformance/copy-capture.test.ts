@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import { Cluster, Redis } from 'ioredis';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { type Endpoint, urlEndpoint } from '#clients/redis/endpoint.ts';
 import { backfillCapture } from '#copy/capture/backfill.ts';
 import { compareEndpoints } from '#copy/compare.ts';
@@ -24,7 +25,6 @@ import { follow, run, startTestSource, untilMatch } from './following.ts';
 import { hasServer } from './oracles.ts';
 import { startStandalone } from './redis-server.ts';
 
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000_000);
 const KEYS = Number(process.env['COPY_KEYS'] ?? 3000);
 const ALL = { name: 'all', values: 'None' };
 const COMPLETE = { isComplete: true, examples: [], disturbances: [] };

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
@@ -17,7 +18,6 @@ import { contentOf, mutate, populate } from './copy-faults/dataset.ts';
 import { Relay } from './copy-faults/relay.ts';
 import { startStandalone } from './redis-server.ts';
 
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000_000);
 const IS_FULL = process.env['COPY_FULL'] === '1';
 /** The number of keys that one SCAN returns. */
 const PAGE_KEYS = 1000;

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { scaledTimeout, seeds } from '#base/testing/seeds.ts';
 import { type TestClient, TestHost } from '#node/session/testing/host.ts';
 import { normalize } from './compare.ts';
 import { isKnownDifference } from './differences.ts';
@@ -42,13 +43,11 @@ function shown(line: Line, reply: string): ReplyValue {
   return line[0] === 'FUNCTION' ? inOrder(value) : value;
 }
 
-const ROUNDS = Number(process.env.CONFORMANCE_ROUNDS ?? 3);
-
 for (const oracle of ORACLES) {
   test(`random function commands get the same replies as on ${oracle}`, {
-    timeout: ROUNDS * 20_000,
+    timeout: scaledTimeout(60_000),
   }, async () => {
-    for (let seed = 1; seed <= ROUNDS * 4; seed++) {
+    for (const seed of seeds(12)) {
       const redis = await connect(oracle);
       const client = new TestHost().connect();
       const protocol = seed % 2 === 0 ? '3' : '2';

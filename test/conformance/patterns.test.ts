@@ -6,6 +6,7 @@ import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { globMatches } from '#base/glob.ts';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { ORACLES } from './oracles.ts';
 import { readPlain } from './plain-reply.ts';
 import { RedisConnection, startRedis } from './redis-server.ts';
@@ -13,8 +14,6 @@ import { RedisConnection, startRedis } from './redis-server.ts';
 const LETTERS = 'abAZ-z[]^\\*?|\0\x7f\x80\xe0\xff';
 const TEXTS = 400;
 const PATTERNS = 2000;
-
-const SEED = Number(process.env['PATTERNS_SEED'] ?? Date.now() % 1_000_000);
 
 test.each(ORACLES)(`patterns match as in %s (seed ${SEED})`, async (oracle) => {
   const server = await startRedis(oracle);

@@ -5,6 +5,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { scaled, seedOr } from '#base/testing/seeds.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
 import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { Draw, KEYS, type Line } from './draw.ts';
@@ -88,8 +89,8 @@ async function compareSequence(sequence: Sequence): Promise<void> {
 }
 
 /** The number of rounds. Each round uses other seeds, so more rounds cover more commands. */
-const ROUNDS = Number(process.env.CONFORMANCE_ROUNDS ?? 3);
-const FIRST_SEED = Number(process.env.CONFORMANCE_SEED ?? 0);
+const ROUNDS = scaled(3);
+const FIRST_SEED = seedOr(0);
 
 for (const oracle of ORACLES) {
   for (const [at, family] of Object.keys(FAMILIES).entries()) {

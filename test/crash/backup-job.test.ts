@@ -16,19 +16,18 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, expect, test } from 'vitest';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import type { Access, BackupTask, Report, Task } from '#protocol/backup/task.ts';
 import { run } from '#backup/job/run-task.ts';
 import { Prng } from '#base/prng.ts';
 import { BACKUP_MAIN } from '#local/programs.ts';
 import { clusterForTests } from '../wire/cluster.ts';
 
-/** A few by default; set `CRASH_ROUNDS=30` for a thorough run. */
-const ROUNDS = Number(process.env['CRASH_ROUNDS'] ?? 6);
+const ROUNDS = scaled(6, 10);
 const KEYS = 200;
 
-const seed = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
-console.log(`seed ${seed}`);
-const random = new Prng(seed);
+console.log(`seed ${SEED}`);
+const random = new Prng(SEED);
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-courier-'));
 const location = join(folder, 'backups');
 mkdirSync(location);
@@ -87,7 +86,7 @@ async function runBackupJob(task: Task, maxChanges: number) {
   return { seen, wasKilled: backupJob.signalCode === 'SIGKILL' };
 }
 
-test(`if a backup job is killed, the next job completes the backup (seed ${seed})`, async () => {
+test(`if a backup job is killed, the next job completes the backup (seed ${SEED})`, async () => {
   const [{ port }] = cluster.endpoints;
   const client = new Redis({ port });
   for (let i = 0; i < KEYS; i++) await client.set(`key${i}`, 'x'.repeat(random.below(100_000)));
@@ -117,7 +116,7 @@ test(`if a backup job is killed, the next job completes the backup (seed ${seed}
   expect(killed).toBeGreaterThan(0);
 }, 300_000);
 
-test(`verification detects a flipped bit at any offset (seed ${seed})`, async () => {
+test(`verification detects a flipped bit at any offset (seed ${SEED})`, async () => {
   const found = (await lastReport({ ...access, task: 'list' })) as Extract<
     Report,
     { type: 'list' }

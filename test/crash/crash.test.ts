@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import { crash, describeReport, longestGapMs } from './rounds.ts';
 
-/** A few by default; set `CRASH_ROUNDS=50` for a thorough run. */
-const ROUNDS = Number(process.env['CRASH_ROUNDS'] ?? 6);
-const SEED = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
+const ROUNDS = scaled(6, 10);
 
 const CLIENTS = { 'in cluster mode': false, 'in standalone mode': true };
 

@@ -4,6 +4,7 @@
  */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import type { LocalCluster } from '#local/cluster.ts';
 import { clusterFiles, removeFile, writeFile } from '#local/files.ts';
 import { hasServer } from '../conformance/oracles.ts';
@@ -29,10 +30,9 @@ import {
 } from './follow-redis/target.ts';
 import { Writer } from './follow-redis/writer.ts';
 
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000_000);
 const SMALL_KEYS = 6000;
 const KEYS = Number(process.env['FOLLOW_KEYS'] ?? SMALL_KEYS);
-const FAULTS = Number(process.env['CRASH_ROUNDS'] ?? 4);
+const FAULTS = scaled(4, 10);
 const SERVERS = (['redis-server', 'redis-8.8', 'valkey-9.1'] as const).filter(hasServer);
 const LONG = { timeout: 1_200_000 };
 

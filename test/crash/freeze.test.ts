@@ -1,10 +1,9 @@
 import { expect, test } from 'vitest';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import { freeze } from './freeze.ts';
 import { describeResult } from './trial.ts';
 
-/** A few by default; set `CRASH_ROUNDS=50` for a thorough run. */
-const ROUNDS = Number(process.env['CRASH_ROUNDS'] ?? 3);
-const SEED = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
+const ROUNDS = scaled(3, 10);
 
 test(`frozen members serve no stale reads and lose no writes when they resume (seed ${SEED})`, {
   timeout: 120_000 + ROUNDS * 30_000,

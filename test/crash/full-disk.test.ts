@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import { fillDisks } from './full-disk.ts';
 import { whyNoSmallDisks } from './small-disk.ts';
 import { describeResult } from './trial.ts';
 
-/** One of each kind by default; set `CRASH_ROUNDS=50` for a thorough run. */
-const ROUNDS = Number(process.env['CRASH_ROUNDS'] ?? 4);
-const SEED = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
+/** One of each kind by default. */
+const ROUNDS = scaled(4, 10);
 
 const skipReason = whyNoSmallDisks();
 if (skipReason !== null)

@@ -5,12 +5,12 @@
 import { execFileSync } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
+import { SEED } from '#base/testing/seeds.ts';
 import { AVAILABLE_PATHS } from '#node/io/testing/paths.ts';
 import { RawClient } from '../wire/raw-client.ts';
 import { SmallDisk, whyNoSmallDisks } from './small-disk.ts';
 import { SHARD, type Trial, trial, WRITTEN_WITHIN_MS } from './trial.ts';
 
-const SEED = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
 const MIB = 1024 * 1024;
 const DATA_MEMBERS = ['crash-0001-001', 'crash-0001-002'];
 /** A reply that takes this long has waited for the disk, which hangs until the test releases it. */

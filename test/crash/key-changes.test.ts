@@ -2,20 +2,19 @@
  * Replaces the encryption keys of real members at random. A member must always start with the keys that it reports,
  * and must soon need only those in its key file.
  */
-import { randomInt } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import { writeFile } from '#local/files.ts';
 import { fingerprintsIn } from '#protocol/auth/key-fingerprint.ts';
 import { TieredData } from './tiered-data.ts';
 import { makeCluster, SHARD } from './trial.ts';
 
-const SEED = Number(process.env['KEY_CHANGES_SEED'] ?? randomInt(2 ** 31));
-const ROUNDS = Number(process.env['KEY_CHANGES_ROUNDS'] ?? 2);
+const ROUNDS = scaled(2);
 const MIB = 2 ** 20;
 const EVENTUALLY = { timeout: 90_000, interval: 50 };
 /** Few keys and fewer IDs, so that a change is often a revert or keeps the ID. */
@@ -58,7 +57,7 @@ async function start(isTiered: boolean) {
 }
 
 test.for([false, true])(
-  `members survive replaced keys and crashes (tiering: %s, KEY_CHANGES_SEED=${SEED})`,
+  `members survive replaced keys and crashes (tiering: %s, SEED=${SEED})`,
   { timeout: 120_000 + ROUNDS * 120_000 },
   async (isTiered) => {
     const random = new Prng(SEED + Number(isTiered));

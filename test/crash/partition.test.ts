@@ -1,11 +1,10 @@
 import { expect, test } from 'vitest';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import { isNetworkPossible } from './network.ts';
 import { partition } from './partition.ts';
 import { describeResult } from './trial.ts';
 
-/** A few by default; set `CRASH_ROUNDS=50` for a thorough run. */
-const ROUNDS = Number(process.env['CRASH_ROUNDS'] ?? 3);
-const SEED = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
+const ROUNDS = scaled(3, 10);
 
 test.runIf(isNetworkPossible)(
   `a partitioned primary serves no stale reads and acknowledges no writes (seed ${SEED})`,

@@ -19,6 +19,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { SEED } from '#base/testing/seeds.ts';
 import { slotCoverageError } from '#protocol/backup/manifest.ts';
 import type { Access } from '#protocol/backup/task.ts';
 import { folderAt, lastReport } from '#backup/job/testing/made-backup.ts';
@@ -48,9 +49,8 @@ const TIMES = 20;
 const TIMES_IN_MIGRATIONS = 8;
 const TIMEOUT_MS = 400_000;
 
-const seed = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
-console.log(`seed ${seed}`);
-const random = new Prng(seed);
+console.log(`seed ${SEED}`);
+const random = new Prng(SEED);
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-point-in-time-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -67,7 +67,7 @@ async function restoreTo(from: Access, time: number): Promise<LoadedBackup> {
 }
 
 describe.skipIf(VERSITY === undefined)(
-  `after failovers, resharding and outages (seed ${seed})`,
+  `after failovers, resharding and outages (seed ${SEED})`,
   { timeout: TIMEOUT_MS },
   () => {
     const encryptionKeyFile = join(folder, 'key');

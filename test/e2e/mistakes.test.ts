@@ -2,9 +2,9 @@
  * Makes random administrator mistakes under a recording writer. After each round of mistakes is reverted, the cluster
  * must converge and have every acknowledged write. README.md lists the variables.
  */
-import { randomInt } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { Namespace } from './cluster.ts';
 import { Administrator } from './mistakes/administrator.ts';
 import { mayFollow, type Mistake, MISTAKES, pick } from './mistakes/catalog.ts';
@@ -14,7 +14,6 @@ import { setKillable } from './operator-pods.ts';
 import { sleep } from './shell.ts';
 import { IS_FULL } from './size.ts';
 
-const SEED = Number(process.env['E2E_SEED'] ?? randomInt(2 ** 31));
 const MINUTES = Number(process.env['MISTAKES_MINUTES'] ?? (IS_FULL ? 10 : 0));
 const PREFIXES = (process.env['MISTAKES'] ?? '').split(',');
 const SELECTED = MISTAKES.filter(({ name }) => PREFIXES.some((prefix) => name.startsWith(prefix)));
@@ -71,7 +70,7 @@ test.runIf(MINUTES > 0)(
   'the cluster recovers from administrator mistakes with every acknowledged write',
   { timeout: (MINUTES + 30) * 60_000 },
   async () => {
-    console.log(`e2e: E2E_SEED=${SEED}`);
+    console.log(`e2e: SEED=${SEED}`);
     const unknown = PREFIXES.filter(
       (prefix) => !MISTAKES.some(({ name }) => name.startsWith(prefix)),
     );

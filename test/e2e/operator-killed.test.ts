@@ -1,12 +1,12 @@
 /**
  * Kills the leading operator with SIGKILL at random times while a cluster under load scales from 3 to 5 shards and
- * back. Each change must complete, and no acknowledged write may be lost. Runs only with `E2E_FULL`; `E2E_SEED` repeats
+ * back. Each change must complete, and no acknowledged write may be lost. Runs only with `E2E_FULL`; `SEED` repeats
  * the kill times of an earlier run.
  */
-import { randomInt } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually } from '#base/testing/eventually.ts';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { Change } from './change.ts';
 import { ClientPod } from './client-pod.ts';
 import { memoryCluster, Namespace } from './cluster.ts';
@@ -19,7 +19,6 @@ import { IS_FULL } from './size.ts';
 const KILLS = 20;
 /** The maximum time for which an operator leads before it is killed. */
 const MAX_LIFE_MS = 3000;
-const SEED = Number(process.env['E2E_SEED'] ?? randomInt(2 ** 31));
 
 describe.runIf(IS_FULL)('killing the operator', () => {
   const random = new Prng(SEED);
@@ -27,7 +26,7 @@ describe.runIf(IS_FULL)('killing the operator', () => {
   let kills = 0;
 
   beforeAll(async () => {
-    console.log(`e2e: E2E_SEED=${SEED}`);
+    console.log(`e2e: SEED=${SEED}`);
     await setKillable(true);
     namespace = await Namespace.create('e2e-operator-killed');
     await namespace.apply(memoryCluster('shop', { numShards: 3 }));

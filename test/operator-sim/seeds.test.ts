@@ -1,11 +1,12 @@
 /** Runs the operator's simulator for a minute. The full run sets a fresh `SEED`. */
 import { expect, test } from 'vitest';
+import { seedOr } from '#base/testing/seeds.ts';
 import { sourcesOf } from '../sim/plant.ts';
 import { MUTANTS } from './mutants.ts';
 import { simulate } from './spawn.ts';
 import { fieldNames } from './spec-changes.ts';
 
-const SEED = process.env.SEED ?? '1';
+const SEED = seedOr(1);
 
 test(`the operator keeps its rules under generated mistakes (SEED=${SEED})`, async () => {
   const output = await simulate('--seed', SEED, '--seeds', 400, '--seconds', 60);

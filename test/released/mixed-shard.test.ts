@@ -3,13 +3,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { SEED } from '#base/testing/seeds.ts';
 import { buildBaseline, commitOf } from '#bench/servers/baseline.ts';
 import { NODE_MAIN } from '#local/programs.ts';
 import { HAS_NATIVE_MODULE } from '#node/io/testing/paths.ts';
 import { SHARD, trial, WRITTEN_WITHIN_MS } from '../crash/trial.ts';
 import { PREVIOUS_RELEASE } from './previous.ts';
 
-const SEED = Number(process.env['CRASH_SEED'] ?? Date.now() % 1_000_000);
 const MAX_FAILOVERS = 30;
 
 const directory = mkdtempSync(join(tmpdir(), 'holdfast-mixed-'));

@@ -1,12 +1,13 @@
 /**
- * Runs a few simulator seeds; `npm run sim` runs many. Set `SIM_SEEDS` and `SIM_FIRST` to choose other seeds. No seed
+ * Runs a few simulator seeds; `npm run sim` runs many. Set `SEED` and `TEST_SCALE` to choose other seeds. No seed
  * is pinned, because any code change alters what a seed does.
  */
 import { expect, test } from 'vitest';
+import { scaled, scaledTimeout, seedOr } from '#base/testing/seeds.ts';
 import { runSeed } from './run.ts';
 
-const SEEDS = Number(process.env.SIM_SEEDS ?? 20);
-const FIRST = Number(process.env.SIM_FIRST ?? 1);
+const SEEDS = scaled(20);
+const FIRST = seedOr(1);
 
 /** Runs a seed that must pass. Returns the number of acknowledged writes. */
 function check(seed: number): number {
@@ -15,11 +16,15 @@ function check(seed: number): number {
   return acknowledged;
 }
 
-test(`${SEEDS} seeds from seed ${FIRST} break no rule and lose no acknowledged write`, () => {
-  let acknowledged = 0;
-  for (let seed = FIRST; seed < FIRST + SEEDS; seed++) acknowledged += check(seed);
-  expect(acknowledged).toBeGreaterThan(SEEDS * 50);
-}, 600_000);
+test(
+  `${SEEDS} seeds from seed ${FIRST} break no rule and lose no acknowledged write`,
+  () => {
+    let acknowledged = 0;
+    for (let seed = FIRST; seed < FIRST + SEEDS; seed++) acknowledged += check(seed);
+    expect(acknowledged).toBeGreaterThan(SEEDS * 50);
+  },
+  scaledTimeout(600_000),
+);
 
 test('a seed repeats the same run, event by event', () => {
   const first = runSeed(7);

@@ -1,10 +1,10 @@
 /** Tests that a sort by a SORTABLE field loads only the documents that the reply shows. */
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { ask, pass } from './clients/ask.ts';
 import { SimShard } from './parts/shard.ts';
 
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 /** Each query, with the number of documents that it may load. */
 const QUERIES = [
   ['FT.SEARCH INDEX * SORTBY v NOCONTENT WITHSORTKEYS LIMIT 0 100', 0],

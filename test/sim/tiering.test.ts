@@ -1,6 +1,7 @@
 /** Tests how a shard reacts to the cost of cold values: replicas with a slow tier, and the length of a replay. */
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { ask, pass } from './clients/ask.ts';
 import { ReplyError } from './clients/client.ts';
 import type { SimMember } from './parts/member.ts';
@@ -8,7 +9,6 @@ import type { ShardOptions } from './parts/shard-options.ts';
 import { SimShard } from './parts/shard.ts';
 
 const KEYS = 600;
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 
 function coldShard(options: ShardOptions, keyCount = KEYS) {
   const shard = new SimShard({ ...options, isTiered: true });

@@ -1,12 +1,11 @@
 /** Tests that members whose options come from different specs can share a shard, as they do during a rollout. */
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { timingOptions } from '#control/resources/node-arguments.ts';
 import { heartbeatIntervalMs } from '#node/net/heartbeat/heartbeat-side.ts';
 import { clockToleranceMs } from '#node/shard/clock-guard.ts';
 import { checkTogether, withDefaults } from '#protocol/config/arguments.ts';
-
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 
 test('the default timeouts add no option', () => {
   expect(timingOptions({})).toEqual({});

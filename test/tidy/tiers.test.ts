@@ -39,6 +39,14 @@ test('the full run sets every switch that enables more tests', () => {
   expect(switches.filter((name) => FULL.environment[name] !== '1')).toEqual([]);
 });
 
+test('no test chooses a seed that the full run cannot repeat', () => {
+  expect(fullRun(7).environment).toMatchObject({ SEED: '7', TEST_SCALE: '2' });
+  const ownSeed =
+    /process\.env\W+\w*(?:SEED|SCALE)|seed = .*(?:Date\.now|Math\.random|randomInt)\(/i;
+  const files = TEST_FILES.filter((file) => ownSeed.test(readFileSync(join(ROOT, file), 'utf8')));
+  expect(files, 'these files must use #base/testing/seeds.ts').toEqual([]);
+});
+
 test('the budget is 25 minutes for the gate, and at most 30 for a part of the full run', () => {
   const budgets = [SETUP_MINUTES.gate, ...GATE.parts.map(({ budgetMinutes }) => budgetMinutes)];
   expect(budgets.reduce((a, b) => a + b)).toBe(25);

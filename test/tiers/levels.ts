@@ -3,6 +3,7 @@
  * (`npm run test:full`). test/tidy/tiers.test.ts fails if the full run omits a test file or a switch.
  */
 import { join } from 'node:path';
+import { FULL_SCALE } from '#base/testing/seeds.ts';
 import { ADDRESS_UNITS } from '#protocol/config/address-unit.ts';
 import { E2E_IN_OWN_NAMESPACE, filesIn, type Tier, testsIn } from './groups.ts';
 import { groupsOf, matchesAny, ROOT, TEST_FILES } from './test-files.ts';
@@ -121,7 +122,7 @@ function withSpills(name: string, ...commands: string[][]): Part {
   };
 }
 
-/** @param seed the first seed of the simulator and the fuzzers */
+/** @param seed the first seed of the random tests */
 export function fullRun(seed: number): Level {
   return {
     setupOption: '--full',
@@ -135,12 +136,8 @@ export function fullRun(seed: number): Level {
       MEMORY_FULL: '1',
       MEMORY_SHIFT_MINUTES: '28',
       HOLDFAST_TOFU: join(ROOT, 'node_modules/.servers/opentofu'),
-      NATIVE_IO_CONVERSATIONS: '1500',
-      CRASH_ROUNDS: '10',
-      CONFORMANCE_ROUNDS: '6',
-      CONFORMANCE_SEED: String(seed),
       TIERING_FULL: '1',
-      SIM_FIRST: String(seed),
+      TEST_SCALE: String(FULL_SCALE),
       SEED: String(seed),
     },
     isComplete: true,

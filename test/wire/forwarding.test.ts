@@ -7,6 +7,7 @@ import { connect, type TLSSocket } from 'node:tls';
 import { Redis } from 'ioredis';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { clusterForTests } from './cluster.ts';
 
 const PASSWORD = 'password-of-16-characters';
@@ -84,8 +85,6 @@ async function converse(requests: string, random: Prng): Promise<string> {
   await over;
   return answers;
 }
-
-const SEED = Date.now() % 1_000_000;
 
 test(`each command gets one reply, in order, whichever member runs it (seed ${SEED})`, async () => {
   const random = new Prng(SEED);

@@ -5,12 +5,12 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { LOADS, MIB, ROWS_WITHOUT_LOAD } from './limit-loads/loads.ts';
 import { fill, planRound, runRound } from './limit-loads/round.ts';
 import { startShard } from './limit-loads/shard.ts';
 import { tryCgroups } from './memory-cgroups.ts';
 
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 const ROUND_TIMEOUT_MS = 120_000;
 const SHARDS = [
   ['an empty shard', 0, {}],

@@ -6,6 +6,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
+import { SEED } from '#base/testing/seeds.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
@@ -16,7 +17,6 @@ import { ShiftingLoad } from './shifting-load.ts';
 const MIB = 1024 * 1024;
 const MAX_PEAK_MIB = 480;
 const DURATION_MS = Number(process.env['MEMORY_SHIFT_MINUTES'] ?? 1) * 60_000;
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 /** A phase can replace the whole keyspace, unless it reaches its time limit first. */
 const PHASE_BYTES = 250 * MIB;
 const PHASE_MS = 40_000;

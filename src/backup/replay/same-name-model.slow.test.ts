@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import { RecordedCluster } from './testing/recorded-cluster.ts';
 import { World } from './testing/same-name-world.ts';
 
-const FIRST_SEED = Number(process.env['MODEL_SEED'] ?? Date.now() % 1_000_000);
-const SEEDS = Number(process.env['MODEL_SEEDS'] ?? 10);
+const SEEDS = scaled(10);
 /** With fixed seeds, these histories reach every kind of outcome. */
 const SCRIPTS = [
   'create write flush delete restore write delete restore create create',
@@ -13,9 +13,9 @@ const SCRIPTS = [
 ].map((script) => script.split(' '));
 const STEPS = 14;
 
-test(`a restore by name gives the intended data or a refusal (${SEEDS} seeds from ${FIRST_SEED})`, async () => {
+test(`a restore by name gives the intended data or a refusal (${SEEDS} seeds from ${SEED})`, async () => {
   const outcomes = new Set<string>();
-  const fresh = Array.from({ length: SEEDS }, (_, at) => ({ seed: FIRST_SEED + at, script: [] }));
+  const fresh = Array.from({ length: SEEDS }, (_, at) => ({ seed: SEED + at, script: [] }));
   for (const { seed, script } of [...fresh, ...SCRIPTS.map((one) => ({ seed: 1, script: one }))]) {
     const world = new World(seed, await RecordedCluster.create());
     world.log.push(`seed ${seed}`);

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { decideCaptures } from './decide.ts';
 
 const MIB = 2 ** 20;
@@ -39,10 +40,8 @@ test('the order of prefixes, ops and groups does not change the definition', () 
   expect(decideCaptures([one], [], Infinity)).toEqual(decideCaptures([other], [], Infinity));
 });
 
-const seed = Math.floor(Math.random() * 2 ** 31);
-
-test(`after any series of specs, the captures fit, and only the spec removes one (seed ${seed})`, () => {
-  const random = new Prng(seed);
+test(`after any series of specs, the captures fit, and only the spec removes one (seed ${SEED})`, () => {
+  const random = new Prng(SEED);
   let applied = decideCaptures([], [], 200 * MIB).captures;
   for (let step = 0; step < 2000; step++) {
     const asked = ['a', 'b', 'c']

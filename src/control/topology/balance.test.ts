@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { balance, countSlots, type Owner, slotsToMigrate } from './balance.ts';
 import { equalSlotRanges, type SlotRange } from './slots.ts';
 
@@ -93,10 +94,9 @@ test('slots without an owner, such as those in transit, are left alone', () => {
 });
 
 test('resharding from 3 to 5 to 2 shards migrates the minimum in any order and keeps ranges few', () => {
-  const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31));
-  const random = new Prng(seed);
+  const random = new Prng(SEED);
   for (let round = 0; round < 2; round++) {
-    const label = `seed ${seed}, round ${round}`;
+    const label = `seed ${SEED}, round ${round}`;
     let shards = formed(3);
     for (const count of [5, 2]) {
       const names = Array.from({ length: count }, (_, at) => `s${at + 1}`);

@@ -5,6 +5,7 @@
 import { expect, test } from 'vitest';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { type Member, memberCounts, type Shape, shardMembers, withLeaving } from './members.ts';
 import {
   nextMembershipStep,
@@ -244,8 +245,7 @@ test('no member is removed while the remaining data member cannot serve, and the
 });
 
 test('every shape is reachable from every other, even if the desired shape changes and members fail', () => {
-  const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31));
-  const random = new Prng(seed);
+  const random = new Prng(SEED);
   const any = (): Counts => shape(random.below(6), [3, 5, 7][random.below(3)]);
   for (let round = 0; round < 150; round++) {
     const shard = new Shard(any());
@@ -266,7 +266,7 @@ test('every shape is reachable from every other, even if the desired shape chang
           live.length > shard.voters.length / 2 &&
           shard.voters.length >= Math.min(before, shard.wanted.length) &&
           (serving || !couldServe || before === shard.voters.length);
-        if (!fine) throw new Error(`seed ${seed}, round ${round}: ${shard.steps.join(', ')}`);
+        if (!fine) throw new Error(`seed ${SEED}, round ${round}: ${shard.steps.join(', ')}`);
       }
     }
     for (const one of shard.processes.values()) one.up = true;

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { countSlots, type Owner, slotsToMigrate } from './balance.ts';
 import { type SlotAssignment, divide, transfersTowards, isFor } from './slot-assignment.ts';
 import { equalSlotRanges } from './slots.ts';
@@ -92,10 +93,9 @@ test('a shard that is only slightly above its share keeps its slots', () => {
 });
 
 test('for any slot sizes, every shard gets its share, no slot returns to its source, and the plan converges', () => {
-  const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31));
-  const random = new Prng(seed);
+  const random = new Prng(SEED);
   for (let round = 0; round < 6; round++) {
-    const label = `seed ${seed}, round ${round}`;
+    const label = `seed ${SEED}, round ${round}`;
     const bytes = new Float64Array(SLOT_COUNT);
     const spread = 1 + random.below(12);
     for (let slot = 0; slot < SLOT_COUNT; slot++) bytes[slot] = 2 ** random.below(spread * 2);

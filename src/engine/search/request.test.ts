@@ -2,6 +2,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { latin1, utf8 } from '#base/bytes.ts';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import { SearchError } from './errors.ts';
 import { explain } from './explain.ts';
 import { IndexHarness, vectorOf } from './testing/index-harness.ts';
@@ -196,7 +197,7 @@ test('any sequence of tokens is a query or a search error', () => {
       return error instanceof SearchError;
     }
   });
-  fc.assert(property, { numRuns: 5000 });
+  fc.assert(property, { seed: SEED, numRuns: scaled(5000) });
 });
 
 test('any escaped tag finds its document', () => {
@@ -206,5 +207,6 @@ test('any escaped tag finds its document', () => {
       harness.putJson('k', { g: `x${text}` });
       expect(harness.keys(`@g:{x${latin1(utf8(text)).replace(/\W/g, '\\$&')}}`)).toEqual(['k']);
     }),
+    { seed: SEED, numRuns: scaled(100) },
   );
 });

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { decodeDescriptor, descriptorBytes } from '#protocol/slots/descriptor.ts';
 import type {
   AssignedRange,
@@ -10,8 +11,6 @@ import type {
 } from '#protocol/slots/descriptor.ts';
 import { Gossip } from './gossip.ts';
 import { SlotMap, compareDescriptors, primaryOf } from './slot-map.ts';
-
-const seed = Date.now() % 1_000_000;
 
 function member(number: number, kind: 'data' | 'log' = 'data'): MemberDescriptor {
   return {
@@ -72,22 +71,22 @@ function shuffled<T>(items: readonly T[], random: Prng): T[] {
 }
 
 test('a descriptor survives encoding, and equal bytes mean equal descriptors', () => {
-  const random = new Prng(seed);
+  const random = new Prng(SEED);
   for (let round = 0; round < 300; round++) {
     const descriptor = randomDescriptor(random);
     const bytes = descriptorBytes(descriptor);
-    expect(decodeDescriptor(new ByteReader(bytes)), `seed ${seed}`).toEqual(descriptor);
+    expect(decodeDescriptor(new ByteReader(bytes)), `seed ${SEED}`).toEqual(descriptor);
   }
 });
 
 test('truncated or corrupt bytes never decode to out-of-range slots', () => {
-  const random = new Prng(seed);
+  const random = new Prng(SEED);
   for (let round = 0; round < 1000; round++) {
     const bytes = descriptorBytes(randomDescriptor(random));
     const broken = bytes.slice(0, random.below(bytes.length));
-    expect(() => decodeDescriptor(new ByteReader(broken)), `seed ${seed}`).toThrow(/./);
+    expect(() => decodeDescriptor(new ByteReader(broken)), `seed ${SEED}`).toThrow(/./);
     bytes[4 + random.below(bytes.length - 4)] ^= 1 << random.below(8);
-    expect(outcomeOf(bytes), `seed ${seed}`).toBe('fine');
+    expect(outcomeOf(bytes), `seed ${SEED}`).toBe('fine');
   }
 });
 
@@ -113,7 +112,7 @@ test('a descriptor in a newer format is skipped, and the next descriptor is read
 });
 
 test('merging gives the same map in any order and with any repetition', () => {
-  const random = new Prng(seed);
+  const random = new Prng(SEED);
   for (let round = 0; round < 30; round++) {
     const descriptors = Array.from({ length: 12 }, () => randomDescriptor(random));
     const [a, b] = [new SlotMap(), new SlotMap()];
@@ -121,20 +120,20 @@ test('merging gives the same map in any order and with any repetition', () => {
     for (const descriptor of shuffled([...descriptors, ...descriptors], random)) {
       b.apply(descriptor);
     }
-    expect(stateOf(b), `seed ${seed} round ${round}`).toEqual(stateOf(a));
+    expect(stateOf(b), `seed ${SEED} round ${round}`).toEqual(stateOf(a));
     for (const descriptor of descriptors) expect(a.apply(descriptor)).toBe(false);
   }
 });
 
 test('descriptors of one shard are totally ordered', () => {
-  const random = new Prng(seed);
+  const random = new Prng(SEED);
   for (let round = 0; round < 500; round++) {
     const [a, b, c] = [0, 1, 2].map(() => ({ ...randomDescriptor(random), shard: '0001' }));
     expect(Math.sign(compareDescriptors(a, b))).toBe(-Math.sign(compareDescriptors(b, a)) + 0);
     const [low, middle, high] = [a, b, c].sort(compareDescriptors);
-    expect(compareDescriptors(low, middle), `seed ${seed}`).toBeLessThanOrEqual(0);
-    expect(compareDescriptors(middle, high), `seed ${seed}`).toBeLessThanOrEqual(0);
-    expect(compareDescriptors(low, high), `seed ${seed}`).toBeLessThanOrEqual(0);
+    expect(compareDescriptors(low, middle), `seed ${SEED}`).toBeLessThanOrEqual(0);
+    expect(compareDescriptors(middle, high), `seed ${SEED}`).toBeLessThanOrEqual(0);
+    expect(compareDescriptors(low, high), `seed ${SEED}`).toBeLessThanOrEqual(0);
   }
 });
 
@@ -233,7 +232,7 @@ class GossipNetwork {
 }
 
 test('a descriptor is sent to every linked member immediately, and only if it has changed', () => {
-  const network = new GossipNetwork(5, new Prng(seed));
+  const network = new GossipNetwork(5, new Prng(SEED));
   const own = shard('0001', [{ first: 0, last: 100, epoch: 1 }]);
   network.node(0).gossip.publish(own);
   expect(network.deliver()).toBe(4);
@@ -245,7 +244,7 @@ test('a descriptor is sent to every linked member immediately, and only if it ha
 });
 
 test('all members learn all descriptors even if most messages are lost', () => {
-  const random = new Prng(seed);
+  const random = new Prng(SEED);
   const network = new GossipNetwork(12, random);
   for (let index = 0; index < 12; index++) {
     const name = `00${index + 10}`;
@@ -261,11 +260,11 @@ test('all members learn all descriptors even if most messages are lost', () => {
     for (const { gossip } of network.nodes.values()) gossip.tick(nowMs);
     network.deliver(0.6);
   }
-  expect(complete(), `seed ${seed}`).toBe(true);
+  expect(complete(), `seed ${SEED}`).toBe(true);
 });
 
 test('a node sends three summaries per second after a change, and later one in five seconds', () => {
-  const network = new GossipNetwork(8, new Prng(seed));
+  const network = new GossipNetwork(8, new Prng(SEED));
   network.node(0).gossip.publish(shard('0001', []));
   network.deliver();
   const sentPerNode = Array.from({ length: 15 }, (_, second) => {
@@ -281,14 +280,14 @@ test('a node sends three summaries per second after a change, and later one in f
 });
 
 test('a member of an older version receives a digest instead of a summary', () => {
-  const network = new GossipNetwork(2, new Prng(seed));
+  const network = new GossipNetwork(2, new Prng(SEED));
   network.older.add('node-1');
   network.node(0).gossip.tick(0);
   expect(network.queue.map(({ bytes }) => [...bytes])).toEqual([[2, 0, 0, 0, 0]]);
 });
 
 test('a new link synchronizes descriptors immediately in both directions', () => {
-  const network = new GossipNetwork(2, new Prng(seed));
+  const network = new GossipNetwork(2, new Prng(SEED));
   network.node(0).map.apply(shard('0001', [], { term: 1 }));
   network.node(1).map.apply(shard('0002', [], { term: 7 }));
   network.node(0).gossip.linkUp('node-1');
@@ -298,7 +297,7 @@ test('a new link synchronizes descriptors immediately in both directions', () =>
 });
 
 test('a malformed message throws and changes nothing', () => {
-  const network = new GossipNetwork(2, new Prng(seed));
+  const network = new GossipNetwork(2, new Prng(SEED));
   const { gossip, map } = network.node(0);
   expect(() => gossip.receive('node-1', Uint8Array.of(1, 255))).toThrow('truncated input');
   expect(() => gossip.receive('node-1', Uint8Array.of(2, 0, 0, 0, 0, 9))).toThrow('too many');

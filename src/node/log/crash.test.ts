@@ -9,6 +9,7 @@ import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import type { Entry } from '#protocol/log/entry.ts';
 import type { Persist } from '#node/raft/raft.ts';
 import { type Key, KeyRing, NO_KEYS } from './cipher.ts';
@@ -367,12 +368,13 @@ function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-const SEEDS = Number(process.env.LOG_CRASH_SEEDS ?? 8);
+const SEEDS = scaled(8, 64);
 
-test('after any crash the log holds every write reported as durable, and only requested writes', async () => {
+test('after any crash the log holds every write reported as durable, and only requested writes', {
+  timeout: 60_000 + SEEDS * 10_000,
+}, async () => {
   let maxSegments = 0;
-  const firstSeed = Number(process.env.LOG_CRASH_SEED ?? Date.now() % 1_000_000);
-  for (let seed = firstSeed; seed < firstSeed + SEEDS; seed++) {
+  for (let seed = SEED; seed < SEED + SEEDS; seed++) {
     const random = new Prng(seed);
     const run = new CrashRun(random);
     try {
@@ -385,7 +387,7 @@ test('after any crash the log holds every write reported as durable, and only re
       run.open();
       await run.crash();
     } catch (error) {
-      throw new Error(`LOG_CRASH_SEED=${seed} LOG_CRASH_SEEDS=1`, { cause: error });
+      throw new Error(`SEED=${seed} fails`, { cause: error });
     }
     maxSegments = Math.max(maxSegments, run.maxSegments);
   }

@@ -7,6 +7,7 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterEach, expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { KeyRing, NO_KEYS } from './cipher.ts';
 import { parseKeys } from './key-file.ts';
 import { openLog } from './open.ts';
@@ -66,8 +67,7 @@ async function runAndKill(directory: string, reports: number, keyFile: string[])
 }
 
 test('a process killed while appending loses no entry that it reported durable', async () => {
-  const seed = Date.now() % 1_000_000;
-  const random = new Prng(seed);
+  const random = new Prng(SEED);
   const directory = makeDirectory();
   const keyFile = path.join(directory, 'keys');
   fs.writeFileSync(keyFile, `of-the-test ${'5c'.repeat(32)}`);
@@ -76,13 +76,13 @@ test('a process killed while appending loses no entry that it reported durable',
   for (let round = 0; round < 6; round++) {
     // Encryption is enabled halfway through.
     const life = await runAndKill(directory, 2 + random.below(1200), round < 3 ? [] : [keyFile]);
-    expect(life.recovered[0], `seed ${seed}`).toBeGreaterThanOrEqual(durable);
-    expect(life.recovered[1], `seed ${seed}`).toBeGreaterThanOrEqual(term);
+    expect(life.recovered[0], `seed ${SEED}`).toBeGreaterThanOrEqual(durable);
+    expect(life.recovered[1], `seed ${SEED}`).toBeGreaterThanOrEqual(term);
     [durable, term] = life.durable;
   }
   const keys = new KeyRing(parseKeys(fs.readFileSync(keyFile, 'utf8'), keyFile));
   const { log, recovered } = open(directory, keys);
-  expect(recovered.lastIndex, `seed ${seed}`).toBeGreaterThanOrEqual(durable);
+  expect(recovered.lastIndex, `seed ${SEED}`).toBeGreaterThanOrEqual(durable);
   expect(recovered.hardState).toMatchObject({ term, vote: 'self' });
   const { firstIndex, lastIndex } = recovered;
   const entries = log.read(firstIndex, lastIndex + 1, 1e9);
@@ -93,12 +93,12 @@ test('a process killed while appending loses no entry that it reported durable',
     expect(snapshots.read(index, 0, 1e9)).toEqual(new Uint8Array(100_000).fill(index));
   }
   const newest = snapshots.files.at(-1)?.index ?? 0;
-  expect(newest, `seed ${seed}`).toBeGreaterThanOrEqual(firstIndex - 1);
+  expect(newest, `seed ${SEED}`).toBeGreaterThanOrEqual(firstIndex - 1);
   const wrong = entries.filter(({ index, payload }) => {
     const expected = new Uint8Array(((index - 1) * 37) % 3000).fill(index - 1);
     return Buffer.compare(payload, expected) !== 0;
   });
-  expect(wrong, `seed ${seed}`).toEqual([]);
+  expect(wrong, `seed ${SEED}`).toEqual([]);
   await log.close();
 });
 

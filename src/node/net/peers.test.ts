@@ -5,6 +5,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { ByteWriter, utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { testTransport } from '#node/io/testing/paths.ts';
 import { Addresses } from './addresses.ts';
 import { FRAME_HEADER_BYTES, FRAME_PING, FrameReader, writeFrame } from './frames.ts';
@@ -469,8 +470,7 @@ test('the last working address is also tried if DNS returns a stale address', as
 });
 
 test('frames are parsed correctly wherever the stream is split', () => {
-  const seed = Date.now() % 1_000_000;
-  const random = new Prng(seed);
+  const random = new Prng(SEED);
   for (let round = 0; round < 200; round++) {
     const payloads = Array.from({ length: 1 + random.below(8) }, () =>
       Buffer.alloc(random.below(40), random.below(256)),
@@ -480,10 +480,10 @@ test('frames are parsed correctly wherever the stream is split', () => {
     const reader = new FrameReader(40, (type, payload) => got.push([type, Buffer.from(payload)]));
     for (let at = 0; at < stream.length; ) {
       const end = Math.min(stream.length, at + 1 + random.below(20));
-      expect(reader.push(stream, at, end), `seed ${seed}`).toBe(true);
+      expect(reader.push(stream, at, end), `seed ${SEED}`).toBe(true);
       at = end;
     }
-    expect(got, `seed ${seed}`).toEqual(payloads.map((payload, index) => [index, payload]));
+    expect(got, `seed ${SEED}`).toEqual(payloads.map((payload, index) => [index, payload]));
   }
 });
 

@@ -5,6 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { connect as tlsConnect } from 'node:tls';
 import { afterEach, expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import type {
   ClientConnection,
   ClientHandler,
@@ -191,11 +192,9 @@ for (const [kind, clientTls, takesTunnels] of [
   ['TLS', true, true],
   ['without a tunnel', false, false],
 ] as const) {
-  const seed = Date.now() % 1_000_000;
-
-  test(`every byte arrives once and in order, wherever proxying starts: ${kind} (seed ${seed})`, async () => {
+  test(`every byte arrives once and in order, wherever proxying starts: ${kind} (seed ${SEED})`, async () => {
     const { primary, replica, dial } = await start(clientTls, takesTunnels);
-    const random = new Prng(seed);
+    const random = new Prng(SEED);
     const socket = await dial();
     const reading = readAll(socket);
     const address = `127.0.0.1:${socket.localPort}`;

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { PayloadPool } from './payload-pool.ts';
 
 test('payloads are unchanged until they are freed, for random sequences of put and free', () => {
-  const seed = Date.now() % 1_000_000;
-  const random = new Prng(seed);
+  const random = new Prng(SEED);
   for (let round = 0; round < 50; round++) {
     const pool = new PayloadPool(random.below(round % 2 === 0 ? 200 : 8000));
     const live: { put: Uint8Array; was: Uint8Array }[] = [];
@@ -17,7 +17,7 @@ test('payloads are unchanged until they are freed, for random sequences of put a
         const oldest = live.shift();
         if (oldest !== undefined) pool.free(oldest.put);
       }
-      for (const { put, was: expected } of live) expect(put, `seed ${seed}`).toEqual(expected);
+      for (const { put, was: expected } of live) expect(put, `seed ${SEED}`).toEqual(expected);
     }
   }
 });

@@ -1,15 +1,16 @@
 /**
  * Fuzzes simulated Raft groups under faults, each from one seed. The rules of SPEC.md are checked after every step, and
- * the group must recover once the faults end. RAFT_SEEDS sets the number of seeds; RAFT_SEED runs one seed.
+ * the group must recover once the faults end.
  */
 import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
+import { scaledTimeout, seeds } from '#base/testing/seeds.ts';
 import { NO_FAULTS, Cluster } from './testing/cluster.ts';
 import { type ActionCounts, Nemesis } from './testing/nemesis.ts';
 
 const FAULTS_MS = 6000;
-const SEED_TIMEOUT_MS = 1000;
-const SEEDS = Number(process.env['RAFT_SEEDS'] ?? 300);
+const TIMEOUT_MS = scaledTimeout(300_000);
+const SEEDS = seeds(300);
 
 interface Run {
   readonly cluster: Cluster;
@@ -33,17 +34,14 @@ function runSeed(seed: number, stallsOnly: boolean): Run {
 
 /** Runs the seeds selected by the environment and returns their number. */
 function runSeeds(stallsOnly: boolean, ran: (run: Run) => void): number {
-  const only = process.env['RAFT_SEED'];
-  const first = only === undefined ? 1 : Number(only);
-  const count = only === undefined ? SEEDS : 1;
-  for (let seed = first; seed < first + count; seed++) {
+  for (const seed of SEEDS) {
     try {
       ran(runSeed(seed, stallsOnly));
     } catch (error) {
-      throw new Error(`RAFT_SEED=${seed} fails`, { cause: error });
+      throw new Error(`SEED=${seed} fails`, { cause: error });
     }
   }
-  return count;
+  return SEEDS.length;
 }
 
 /** Expects a stable leader that holds a lease and brings every member of its group up to date. */
@@ -84,7 +82,7 @@ test(
       expect(value, `seeds reach ${name}`).toBeGreaterThan(count / 4);
     }
   },
-  SEEDS * SEED_TIMEOUT_MS,
+  TIMEOUT_MS,
 );
 
 test(
@@ -96,5 +94,5 @@ test(
     });
     expect(elections, 'leaders change').toBeGreaterThan(count);
   },
-  SEEDS * SEED_TIMEOUT_MS,
+  TIMEOUT_MS,
 );

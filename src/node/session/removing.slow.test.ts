@@ -1,11 +1,10 @@
 /** Checks on a full member that scripts and transactions can remove data, and that they roll back in memory. */
-import { randomInt } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { MemoryTierFile } from '#storage/keyspace/testing/memory-file.ts';
 import { type TestClient, TestHost } from './testing/host.ts';
 
-const SEED = Number(process.env['SEED'] ?? randomInt(2 ** 31));
 const MIB = 1024 * 1024;
 /** More than the undo log holds outside its stash. */
 const DATA_BYTES = 8 * MIB;

@@ -1,12 +1,11 @@
 /** Checks that a command, transaction or script that exceeds the memory budget returns an error and changes nothing. */
-import { randomInt } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { CommandIndex } from '#engine/commands/command-index.ts';
 import { admittedCommands } from '#engine/commands/table.ts';
 import { TestHost } from './testing/host.ts';
 
-const SEED = Number(process.env['SEED'] ?? randomInt(2 ** 31));
 const COMMANDS = new CommandIndex(admittedCommands(false, '8.0'));
 const LIMIT_BYTES = 50_000;
 const HAS_LUA = new TestHost().serving.lua.program !== null;

@@ -1,6 +1,7 @@
 import { createHmac, generateKeyPairSync } from 'node:crypto';
 import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import type { TokenTrust } from '#protocol/acl/login.ts';
 import { SUBJECT, TestIssuer } from './testing/issuer.ts';
 import { TokenVerifier } from './token-verifier.ts';
@@ -137,6 +138,6 @@ test('a token with an arbitrary part is refused, and its subject is not reported
         reason: expect.any(String),
       });
     }),
-    { numRuns: 200 },
+    { seed: SEED, numRuns: scaled(200) },
   );
 });

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import { escapeBytes, hexDump, unescapeBytes, unescapePattern } from './escapes.ts';
 
 test('escaped text preserves every byte and has no control or format character', () => {
@@ -14,6 +15,7 @@ test('escaped text preserves every byte and has no control or format character',
       expect(unescapeBytes(escapeBytes(bytes))).toEqual(bytes);
       expect(escapeBytes(bytes)).not.toMatch(/\p{C}/u);
     }),
+    { seed: SEED, numRuns: scaled(100) },
   );
 });
 

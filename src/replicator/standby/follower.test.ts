@@ -8,6 +8,7 @@ import { rangeName } from '#backup/timeline/names.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { slotOfKey, type SlotRange } from '#base/slot.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { encodeFrames, positionOf } from '#storage/feed/frames.ts';
 import { FIRST_PART, KIND_CHECKPOINT } from '#storage/feed/payload.ts';
 import { prefixOf } from '#storage/keyspace/databases.ts';
@@ -22,7 +23,6 @@ const THIRDS: SlotRange[] = [
   [11001, 16383],
 ];
 const KEYS = 'abcdefghijklmnop'.split('');
-const seed = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 
 /** Appends to every list that the shard owns, so that a lost, repeated or reordered unit changes the data. */
 function append(shard: RecordedShard, parts = 1): void {
@@ -104,8 +104,8 @@ test('a stream passes OWN only after the RELEASE is committed', async () => {
   await standby.expectSameKeys();
 });
 
-test(`new, retired and reused shards are followed across crashes (seed ${seed})`, async () => {
-  const random = new Prng(seed);
+test(`new, retired and reused shards are followed across crashes (seed ${SEED})`, async () => {
+  const random = new Prng(SEED);
   const [source, standby, first, second] = await seeded([LOWER, UPPER]);
   const move = (from: RecordedShard, to: RecordedShard, slots: SlotRange): void => {
     for (const aborts of random.below(3) === 0 ? [true, false] : [false]) {

@@ -4,11 +4,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import { HAS_NATIVE_MODULE } from '#node/io/testing/paths.ts';
 import { compile, languageOptions, sourceFiles } from '../../../tools/build/native/compile.ts';
 
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
-const CONVERSATIONS = Number(process.env['NATIVE_IO_CONVERSATIONS'] ?? 150);
+const CONVERSATIONS = scaled(150, 1500);
 const SANITIZERS = ['-fsanitize=address,undefined', '-fno-sanitize-recover=all'];
 
 const directory = mkdtempSync(join(tmpdir(), 'holdfast-native-io-'));

@@ -1,10 +1,11 @@
 /** Fuzzes the parser of ACL access strings with arbitrary text. */
 import { expect, test } from 'vitest';
 import { latin1, utf8 } from '#base/bytes.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { describeAccess, isAccessError, parseAccessString } from '#protocol/acl/access-string.ts';
 import { REDIS_CATALOG } from '#protocol/acl/redis-commands.ts';
 import { KEY_READ, KEY_WRITE, type Selector } from '#protocol/acl/selector.ts';
-import { fuzz, mutated, OPTIONS, SEED } from './mutate.ts';
+import { fuzz, mutated, OPTIONS } from './mutate.ts';
 
 const RULES =
   `on off ~* ~app:* %R~a* %W~[ab]? %RW~\\* %~x ~ allkeys resetkeys &* &news.* allchannels resetchannels \

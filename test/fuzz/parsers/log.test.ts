@@ -3,6 +3,7 @@
  * as a bug would write.
  */
 import { expect, test } from 'vitest';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import { checksum } from '#node/log/checksum.ts';
 import { isDamage, LogVersionError } from '#node/log/errors.ts';
 import {
@@ -17,7 +18,7 @@ import { openLog } from '#node/log/open.ts';
 import { SimulatedDisk } from '#node/log/testing/simulated-disk.ts';
 import type { Entry } from '#protocol/log/entry.ts';
 import { Dice } from '../dice.ts';
-import { OPTIONS, overwrite, SCALE, SEED } from './mutate.ts';
+import { OPTIONS, overwrite } from './mutate.ts';
 
 const DIRECTORY = '/log';
 const ENTRIES: Entry[] = Array.from({ length: 90 }, (_, i) => ({
@@ -107,7 +108,7 @@ test(`a damaged log is refused, or has every entry (SEED=${SEED})`, OPTIONS, asy
   const dice = new Dice(SEED);
   const intact = await closedLog();
   const files = intact.list(DIRECTORY).filter((name) => /^(segment|state)/.test(name));
-  for (let number = 0; number < 300 * SCALE; number++) {
+  for (let number = 0; number < scaled(300); number++) {
     const disk = intact.clone();
     const file = `${DIRECTORY}/${dice.pick(files)}`;
     const bytes = disk.bytes(file);
@@ -124,7 +125,7 @@ test(`a log with forged headers is refused, or has no gap (SEED=${SEED})`, OPTIO
   const dice = new Dice(SEED);
   const intact = await closedLog();
   const segments = intact.list(DIRECTORY).filter((name) => name.startsWith('segment'));
-  for (let number = 0; number < 300 * SCALE; number++) {
+  for (let number = 0; number < scaled(300); number++) {
     const disk = intact.clone();
     forge(dice, disk.bytes(`${DIRECTORY}/${dice.pick(segments)}`));
     const indexes = ((await entriesOf(disk)) ?? []).map(({ index }) => index);

@@ -1,10 +1,8 @@
-/** Damages valid input to reach a parser's rare paths, and sets the seed and run length of the parser fuzzers. */
+/** Damages valid input to reach a parser's rare paths. */
+import { scaled, scaledTimeout, SEED } from '#base/testing/seeds.ts';
 import { Dice } from '../dice.ts';
 
-export const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000_000);
-/** Multiplies the number of inputs of each parser. */
-export const SCALE = Number(process.env['FUZZ_SCALE'] ?? 1);
-export const OPTIONS = { timeout: 60_000 * SCALE };
+export const OPTIONS = { timeout: scaledTimeout(60_000) };
 
 const EDGE_BYTES = [
   0, 1, 2, 0x0a, 0x0d, 0x3f, 0x40, 0x7f, 0x80, 0x81, 0xc0, 0xc3, 0xf0, 0xfe, 0xff,
@@ -13,7 +11,7 @@ const EDGE_BYTES = [
 /** Calls `attempt` for about `count` inputs; a failure names the input's number. */
 export function fuzz(count: number, attempt: (dice: Dice) => void): void {
   const dice = new Dice(SEED);
-  for (let number = 0; number < count * SCALE; number++) {
+  for (let number = 0; number < scaled(count); number++) {
     try {
       attempt(dice);
     } catch (error) {

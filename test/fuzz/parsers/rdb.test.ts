@@ -4,6 +4,7 @@ import { RdbCorruptError } from '#backup/convert/rdb/corrupt-error.ts';
 import { RdbReader } from '#backup/convert/rdb/reader.ts';
 import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { fromLatin1 } from '#base/bytes.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { drawSamples, sealed } from '#storage/rdb/testing/forms.ts';
@@ -11,7 +12,7 @@ import { RECENT_SAMPLES } from '#storage/rdb/testing/recent-samples.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { fileOf } from '#storage/snapshot/testing/file.ts';
 import { Dice } from '../dice.ts';
-import { fuzz, mutated, OPTIONS, SEED } from './mutate.ts';
+import { fuzz, mutated, OPTIONS } from './mutate.ts';
 import { filledEngine } from './samples.ts';
 
 const CHECKSUM_BYTES = 8;

@@ -1,8 +1,9 @@
 /** Fuzzes the RESP request decoder with damaged input. */
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { RequestDecoder } from '#protocol/resp/decoder.ts';
-import { fuzz, mutated, OPTIONS, SEED } from './mutate.ts';
+import { fuzz, mutated, OPTIONS } from './mutate.ts';
 
 const LIMITS = { bulkBytes: 1000, argumentCount: 1000, requestBytes: 100_000 };
 const REQUESTS = [

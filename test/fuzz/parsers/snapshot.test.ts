@@ -1,6 +1,7 @@
 /** Fuzzes the snapshot reader with damaged blocks that have correct checksums. */
 import { expect, test } from 'vitest';
 import { viewOf } from '#base/copy.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { BlockWriter } from '#storage/snapshot/block-writer.ts';
 import {
@@ -11,7 +12,7 @@ import {
 } from '#storage/snapshot/format.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { fileOf } from '#storage/snapshot/testing/file.ts';
-import { fuzz, mutated, OPTIONS, SEED } from './mutate.ts';
+import { fuzz, mutated, OPTIONS } from './mutate.ts';
 import { filledEngine } from './samples.ts';
 
 /** The size of a file's magic number and version. A block header has the same size. */

@@ -2,9 +2,9 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import { WATCHED_COMMANDS } from './oracle.ts';
 
-const SEED = process.env['SEED'] ?? String(Date.now() % 1_000_000_000);
 const TIMEOUT = { timeout: 300_000 };
 
 function fuzz(...args: string[]): { status: number | null; output: string } {
@@ -17,7 +17,7 @@ function fuzz(...args: string[]): { status: number | null; output: string } {
 }
 
 test(`random sessions break no rule (SEED=${SEED})`, TIMEOUT, () => {
-  const { status, output } = fuzz('--seed', SEED, '--commands', '60000');
+  const { status, output } = fuzz('--seed', String(SEED), '--commands', String(scaled(60_000)));
   expect(output).not.toContain('failed');
   expect(status).toBe(0);
 });

@@ -2,13 +2,13 @@ import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import type { EngineVersion } from '#base/engine-version.ts';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { engineOf } from '#engine/commands/server/version.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
 import { parseEventClasses } from '#storage/keyspace/key-events.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { TestHost } from '#node/session/testing/host.ts';
 
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 const DOCUMENT = '{"n":1,"s":"a\\n","b":true,"a":[1,2.0,[3]],"o":{"n":2.5,"z":null}}';
 
 /** Puts a reply on one line, without the lengths of bulk strings. */

@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { engineOf } from '#engine/commands/server/version.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
-
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 
 test.each(['7.3', '8.0'] as const)(`the lag is never negative in %s (seed ${SEED})`, (version) => {
   const random = new Prng(SEED);

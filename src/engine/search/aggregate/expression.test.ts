@@ -1,6 +1,7 @@
 // Checks the precedence, the functions and the errors of APPLY and FILTER expressions.
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import { SearchError } from '#engine/search/errors.ts';
 import type { Value } from '#engine/search/results/values.ts';
 import { parseExpression } from './expression.ts';
@@ -35,6 +36,7 @@ test('multiplication binds tighter than subtraction, which associates to the lef
       const value = terms.map((factors) => factors.reduce((a, b) => a * b)).reduce((a, b) => a - b);
       expect(evaluate(terms.map((factors) => factors.join('*')).join(' - '))).toBe(value);
     }),
+    { seed: SEED, numRuns: scaled(100) },
   );
 });
 
@@ -64,5 +66,5 @@ test('any text has a value or is a search error', () => {
       return error instanceof SearchError;
     }
   });
-  fc.assert(property, { numRuns: 3000 });
+  fc.assert(property, { seed: SEED, numRuns: scaled(3000) });
 });

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { nativeModule } from '#node/io/native/module.ts';
 import { AVAILABLE_PATHS, HAS_NATIVE_MODULE } from '#node/io/testing/paths.ts';
 import type { IoPath } from '#node/io/transport.ts';
@@ -14,7 +15,6 @@ import { DirectFiles } from '#node/log/direct-files.ts';
 import { type Files, nodeFiles } from '#node/log/files.ts';
 import { openLog } from '#node/log/open.ts';
 
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 const KEYS = new KeyRing([
   { id: 'one', fingerprint: 'one:1', secret: createSecretKey(randomBytes(32)) },
 ]);

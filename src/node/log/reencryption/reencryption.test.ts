@@ -1,9 +1,9 @@
 /** Changes the keys at random while files are read and re-encrypted. ../crash.test.ts adds crashes and disk faults. */
 import assert from 'node:assert/strict';
-import { randomInt } from 'node:crypto';
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { type Key, KeyRing } from '#node/log/cipher.ts';
 import { parseKeys } from '#node/log/key-file.ts';
 import { openLog } from '#node/log/open.ts';
@@ -11,7 +11,6 @@ import { segmentPath } from '#node/log/segment.ts';
 import { openSnapshots } from '#node/log/snapshot/files.ts';
 import { SimulatedDisk } from '#node/log/testing/simulated-disk.ts';
 
-const SEED = Number(process.env['REENCRYPTION_SEED'] ?? randomInt(2 ** 31));
 const ENTRIES = 60;
 const SNAPSHOT_INDEX = 30;
 const CONTENT = Uint8Array.from({ length: 1_300_000 }, (_, at) => at % 251);
@@ -64,7 +63,7 @@ async function checkReads({ log, snapshots }: Opened, index: number): Promise<vo
   assert.deepEqual(snapshots.read(SNAPSHOT_INDEX, offset, 100), expected);
 }
 
-test(`idle files stay readable and end up under the last key (REENCRYPTION_SEED=${SEED})`, async () => {
+test(`idle files stay readable and end up under the last key (SEED=${SEED})`, async () => {
   const random = new Prng(SEED);
   const disk = new SimulatedDisk();
   const opened = await filled(disk);

@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict';
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import { SimulatedDisk, systemError } from '#node/log/testing/simulated-disk.ts';
 import type { SnapshotSink } from '#node/shard/ports.ts';
 import { openSnapshots, type SnapshotDirectory } from './files.ts';
@@ -136,13 +137,14 @@ function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-const SEEDS = Number(process.env.SNAPSHOT_CRASH_SEEDS ?? 6);
+const SEEDS = scaled(6, 48);
 
-test('after any crash every listed snapshot is intact, and every published snapshot is listed', async () => {
+test('after any crash every listed snapshot is intact, and every published snapshot is listed', {
+  timeout: 60_000 + SEEDS * 10_000,
+}, async () => {
   let published = 0;
   let failed = 0;
-  const firstSeed = Number(process.env.SNAPSHOT_CRASH_SEED ?? Date.now() % 1_000_000);
-  for (let seed = firstSeed; seed < firstSeed + SEEDS; seed++) {
+  for (let seed = SEED; seed < SEED + SEEDS; seed++) {
     const random = new Prng(seed);
     const run = new CrashRun(random);
     try {
@@ -151,7 +153,7 @@ test('after any crash every listed snapshot is intact, and every published snaps
         await run.crash();
       }
     } catch (error) {
-      throw new Error(`SNAPSHOT_CRASH_SEED=${seed} SNAPSHOT_CRASH_SEEDS=1`, { cause: error });
+      throw new Error(`SEED=${seed} fails`, { cause: error });
     }
     published += run.published;
     failed += run.failed;

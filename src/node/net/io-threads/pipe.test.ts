@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { PIPE_BYTES, PipeReader, PipeWriter } from './pipe.ts';
-
-const seed = Date.now() % 1_000_000;
 
 function pipe() {
   const memory = new SharedArrayBuffer(PIPE_BYTES);
@@ -12,8 +11,8 @@ function pipe() {
   return { writer, reader, woken };
 }
 
-test(`messages of any length arrive complete and in order (seed ${seed})`, () => {
-  const random = new Prng(seed);
+test(`messages of any length arrive complete and in order (seed ${SEED})`, () => {
+  const random = new Prng(SEED);
   const { writer, reader } = pipe();
   const written: string[] = [];
   const read: string[] = [];

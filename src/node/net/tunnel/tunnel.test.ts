@@ -2,12 +2,12 @@
 import { randomBytes } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { testTransport } from '#node/io/testing/paths.ts';
 import { IGNORE_STREAM, type Stream } from '#node/io/transport.ts';
 import { WINDOW_BYTES } from './channel.ts';
 import { Tunnel } from './tunnel.ts';
 
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 const SETTINGS = { tls: null, timeoutMs: 10_000, readBudgetBytes: 1 << 20 };
 const POLL = { timeout: 30_000 };
 const DATA = new Uint8Array(randomBytes(2 << 20));

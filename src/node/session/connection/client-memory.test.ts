@@ -1,5 +1,6 @@
 /** The account of client memory, with real sessions. */
 import { expect, test } from 'vitest';
+import { SEED } from '#base/testing/seeds.ts';
 import { request, type TestClient, TestHost } from '#node/session/testing/host.ts';
 import { Prng } from '#base/prng.ts';
 import { evictionRules } from '#node/shard/eviction.ts';
@@ -156,8 +157,6 @@ test('input that a pause holds closes no client, and a new connection can end th
   expect([late, ...writers].filter(({ connection }) => connection.paused)).toHaveLength(0);
   expect(host.serving.clientMemory.evictedCount).toBe(0);
 });
-
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 
 test.each([5, 40, 300])(
   `the large requests of %i clients all run in bounded memory (SEED=${SEED})`,

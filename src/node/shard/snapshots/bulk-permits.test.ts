@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import type { FollowerProgress } from '#node/raft/raft.ts';
 import { BulkPermits } from './bulk-permits.ts';
-
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1e6);
 
 /** Member 0 leads, and the last `downCount` voters are down. */
 function start(voterCount: number, downCount: number) {

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import type { Manifest } from '#protocol/backup/manifest.ts';
 import type { BackupJobState } from '#control/snapshot/job-state.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
@@ -416,16 +417,14 @@ test('an invalid spec is reported in Accepted', () => {
   expect(condition(planSnapshot(broken, NOW), 'Accepted')).toContain('False Invalid');
 });
 
-const KEY_SEED = Number(process.env['KEY_SEED'] ?? Date.now() % 1_000_000);
-
 test.for([
   ['a fingerprint', { keyId: 'a', keyFingerprint: 'a:11' }, ['a:11', 'renamed:11']],
   ['only an ID', { keyId: 'a' }, ['a:11', 'renamed:11']],
   ['no key', {}, ['a:11', 'renamed:11']],
 ] as const)(
-  `a Snapshot that recorded %s is ready exactly while the Secret has its key (KEY_SEED=${KEY_SEED})`,
+  `a Snapshot that recorded %s is ready exactly while the Secret has its key (SEED=${SEED})`,
   ([, recorded, sufficient]) => {
-    const random = new Prng(KEY_SEED);
+    const random = new Prng(SEED);
     const result = {
       type: 'backup',
       object: OBJECT,

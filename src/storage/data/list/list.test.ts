@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { Arena, ArenaFullError } from '#storage/data/arena.ts';
 import { testArena } from '#storage/data/testing/arena.ts';
 import { HEADER, ListBlocks, NODE_BYTES } from './blocks.ts';
@@ -266,7 +267,7 @@ function followFrom(seed: number, name: string): void {
 }
 
 test.each(Object.keys(SHAPES))('a list behaves like an array: %s', (name) => {
-  followFrom(Math.floor(Math.random() * 2 ** 31), name);
+  followFrom(SEED, name);
 });
 
 test('the halves of a split node are merged with small neighbors', () => {

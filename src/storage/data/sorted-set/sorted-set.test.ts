@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
 import { Arena, ArenaFullError } from '#storage/data/arena.ts';
 import { testArena } from '#storage/data/testing/arena.ts';
@@ -239,8 +240,7 @@ test.each(CASES)(
   (shapeName, scoresName) => {
     const shape = SHAPES[shapeName];
     const draw = SCORES[scoresName];
-    const seed = Math.floor(Math.random() * 2 ** 31);
-    const random = new Prng(seed);
+    const random = new Prng(SEED);
     const arena = testArena();
     const twin = new Twin(arena);
     const names = Array.from({ length: shape.members }, (_, i) =>
@@ -270,7 +270,7 @@ test.each(CASES)(
       freeAll(twin.set, copy, 1000);
       expect(arena.usedBytes).toBe(0);
     } catch (error) {
-      throw new Error(`${shapeName}, ${scoresName}: seed ${seed}`, { cause: error });
+      throw new Error(`${shapeName}, ${scoresName}: seed ${SEED}`, { cause: error });
     }
   },
 );

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { ByteWriter, fromLatin1, latin1, text, utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT, slotOfKey } from '#base/slot.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { captureOfInternalKey } from '#protocol/capture/names.ts';
 import { TYPE_LIST } from '#storage/keyspace/record.ts';
 import type { Store } from '#storage/keyspace/store.ts';
@@ -10,7 +11,6 @@ import { outboxKeyOf } from './keys.ts';
 import type { KeyspaceParts } from './parts.ts';
 import { ValueText } from './value-text.ts';
 
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 const KEY = utf8('k');
 /** Valid characters, and the invalid sequences next to them. */
 const PIECES = [

@@ -2,13 +2,12 @@ import { expect, test } from 'vitest';
 import { ByteWriter, fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { slotOfKey } from '#base/slot.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
 import { prefixOf } from '#storage/keyspace/databases.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { fileOf, HEAD, load } from '#storage/snapshot/testing/file.ts';
 import { EFFECT, OPERANDS } from './effects.ts';
-
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 
 /** A replica that has applied what these commands log, and the conflicts that it reports from now on. */
 function replicaOf(lines: readonly string[], hashSeed: readonly [number, number] = [1, 2]) {

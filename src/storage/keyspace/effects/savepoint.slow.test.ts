@@ -1,7 +1,7 @@
-import { randomInt } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { Collector } from '#storage/keyspace/testing/collector.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { LARGE_TYPES, makeLarge } from '#storage/keyspace/testing/large-value.ts';
@@ -9,7 +9,6 @@ import { RandomChanges } from '#storage/keyspace/testing/random-changes.ts';
 import { addEntry } from '#storage/keyspace/testing/stream-model.ts';
 import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 
-const SEED = Number(process.env['SEED'] ?? randomInt(2 ** 31));
 const KEYS = 6;
 
 test.each([false, true])(

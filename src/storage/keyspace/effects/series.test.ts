@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { COMPACT_LEVEL, EFFECT, MAX_SERIES_COUNT } from './effects.ts';
 import { EffectReader } from './reader.ts';
@@ -45,8 +46,6 @@ test.each([
   }, level);
   expect(ops.slice(ops.indexOf(EFFECT.set) + 1)).toEqual(expected);
 });
-
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1e6);
 
 test(`long ranges of a large sorted set are removed exactly, also on a replica (SEED=${SEED})`, () => {
   const random = new Prng(SEED);

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { SEED } from '#base/testing/seeds.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { Prng } from '#base/prng.ts';
 import { Collector } from '#storage/keyspace/testing/collector.ts';
@@ -155,8 +156,6 @@ test('a hash with only field expiry is not volatile', () => {
   expect(keyspace.evictSlice(0, Infinity)).toBe(false);
   expect(keyspace.size).toBe(KEYS / 2 + 1);
 });
-
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
 
 test(`dropped keys of any size cause no eviction while a snapshot holds them (SEED=${SEED})`, () => {
   const random = new Prng(SEED);

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { utf8, text } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { slotOfKey } from '#base/slot.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { CommandIndex } from '#engine/commands/command-index.ts';
 import { admittedCommands } from '#engine/commands/table.ts';
 import { OPEN_USER, type TestClient, TestHost } from '#node/session/testing/host.ts';
@@ -27,8 +28,7 @@ function ranking(client: TestClient, title = 'by-net-bytes'): [string, number][]
 const names = (client: TestClient): string[] => ranking(client).map(([name]) => name);
 
 test('the true top keys of a skewed workload are found among far more keys than counters', () => {
-  const seed = Date.now() >>> 0;
-  const random = new Prng(seed);
+  const random = new Prng(SEED);
   const top = new TopKeys();
   const truth = new Map<string, number>();
   let total = 0;
@@ -44,10 +44,10 @@ test('the true top keys of a skewed workload are found among far more keys than 
   const expected = [...truth].sort((a, b) => b[1] - a[1]);
   expect(truth.size).toBeGreaterThan(10 * CAPACITY);
   expect(found).toHaveLength(CAPACITY);
-  expect(new Map(found.slice(0, 10)), `seed ${seed}`).toEqual(new Map(expected.slice(0, 10)));
+  expect(new Map(found.slice(0, 10)), `seed ${SEED}`).toEqual(new Map(expected.slice(0, 10)));
   const errors = found.map(([name, weight]) => (truth.get(name) ?? 0) - weight);
-  expect(Math.min(...errors), `seed ${seed}`).toBe(0);
-  expect(Math.max(...errors), `seed ${seed}`).toBeLessThanOrEqual(total / CAPACITY);
+  expect(Math.min(...errors), `seed ${SEED}`).toBe(0);
+  expect(Math.max(...errors), `seed ${SEED}`).toBeLessThanOrEqual(total / CAPACITY);
 });
 
 test('a key that becomes hot after all counters are in use is found, also with sampling', () => {

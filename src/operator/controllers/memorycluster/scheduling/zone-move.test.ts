@@ -1,6 +1,7 @@
 /** Tests moves between zones against a scheduler that ignores preferences, and a pool whose zones come and go. */
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { scaled, SEED } from '#base/testing/seeds.ts';
 import { fieldAt, listAt, stringAt } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
@@ -21,8 +22,7 @@ import { crowdedVoter, evaluateSpread } from '#control/topology/zones.ts';
 import { placeholderPod, requiredNodeTerms } from './placeholder-pod.ts';
 import { SEARCH_MS } from './zone-move.ts';
 
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
-const CASES = Number(process.env['CASES'] ?? 8);
+const CASES = scaled(8);
 const ZONES = ['zone-a', 'zone-b', 'zone-c'];
 const MEMBERS = [PRIMARY, REPLICA, LOG];
 const POLICIES = [undefined, 'Required', 'Preferred', 'Disabled'];
