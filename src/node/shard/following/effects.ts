@@ -5,7 +5,7 @@ import { isStateOp } from '#storage/following/records.ts';
 import { FollowingRefusal } from '#storage/following/refusals.ts';
 import { malformedUnit } from '#storage/following/unit.ts';
 import { DATABASE_MAP_TABLE, tableOf } from '#storage/keyspace/databases.ts';
-import { EFFECT, isEffect } from '#storage/keyspace/effects/effects.ts';
+import { EFFECT, isEffect, mayExpand } from '#storage/keyspace/effects/effects.ts';
 import { EffectReader } from '#storage/keyspace/effects/reader.ts';
 import { installCatalog } from '#storage/keyspace/index-catalog.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
@@ -43,8 +43,7 @@ function isOrdinary(host: ServingView, effect: EffectReader): boolean {
     effect.readBytes();
     checkOwned(host, tableOf(bytes, effect.valueStart, effect.valueEnd));
   }
-  const mayExpand = op === EFFECT.copy || op === EFFECT.overwrite || op === EFFECT.bloomAdd;
-  return table !== DATABASE_MAP_TABLE && !mayExpand;
+  return table !== DATABASE_MAP_TABLE && !mayExpand(op);
 }
 
 function checkOwned(host: ServingView, table: number): void {

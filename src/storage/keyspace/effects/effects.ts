@@ -93,39 +93,39 @@ export const EFFECT = {
   libraryPut: 50,
   /** function library name */
   libraryDelete: 51,
-  /** SHA-1, source: stores a script. Format level 6. */
+  /** SHA-1, source: stores a script. */
   scriptPut: 52,
-  /** SHA-1. Format level 6. */
+  /** SHA-1 */
   scriptDelete: 53,
-  /** version, content: stores the catalog of search indexes. Format level 6. */
+  /** version, content: stores the catalog of search indexes. */
   catalogPut: 54,
-  /** version. Format level 6. */
+  /** version */
   catalogDelete: 55,
-  /** name, content: stores a record of the following state (storage/following/records.ts). Format level 6. */
+  /** name, content: stores a record of the following state (storage/following/records.ts). */
   followingPut: 56,
-  /** name. Format level 6. */
+  /** name */
   followingDelete: 57,
   /**
    * key, page name, offset, count, bytes: replaces `count` bytes of a JSON document's page. Creates the page and the
-   * key if necessary, and deletes them when they become empty. Format level 6.
+   * key if necessary, and deletes them when they become empty.
    */
   jsonPatch: 64,
   /**
    * key, count (u16), and that many effects on elements of the key's collection, each as its op and its operands
-   * without the key. Format level 7.
+   * without the key.
    */
   series: 70,
   /**
    * key, score and member, score and member: removes the members from the first pair to the second, inclusive. Neither
-   * they nor the key need exist, so the effect also fits a partial copy of the sorted set. Format level 7.
+   * they nor the key need exist, so the effect also fits a partial copy of the sorted set.
    */
   sortedSetRemoveRange: 71,
   /**
    * key, page number, bytes: replaces a page of a Bloom filter, or deletes it if there are no bytes. Page 0 is the
-   * header, and creates the key if it does not exist. Format level 7.
+   * header, and creates the key if it does not exist.
    */
   bloomPage: 80,
-  /** key, hash of an item (16 bytes): sets its bits in the filter's last layer, and counts it. Format level 7. */
+  /** key, hash of an item (16 bytes): sets its bits in the filter's last layer, and counts it. */
   bloomAdd: 81,
 } as const;
 
@@ -158,64 +158,141 @@ export type EffectOp = (typeof EFFECT)[keyof typeof EFFECT];
 /** `flags`: a byte, and a 64-bit float if its last bit is set. */
 type Operand = 'bytes' | 'integer' | 'uint8' | 'float64' | 'flags' | 'series';
 
-/** The operands after the key, by op. */
-const OPERANDS_OF: Readonly<Record<keyof typeof EFFECT, readonly Operand[]>> = {
-  set: ['flags', 'bytes'],
-  delete: [],
-  expired: [],
-  setExpiry: ['float64'],
-  overwrite: ['integer', 'bytes'],
-  hashSet: ['bytes', 'bytes'],
-  hashDelete: ['bytes'],
-  rename: ['bytes'],
-  hashSetUntil: ['bytes', 'float64', 'bytes'],
-  hashExpire: ['bytes', 'float64'],
-  copy: ['bytes'],
-  flushAll: [],
-  dropSlot: [],
-  setAdd: ['bytes'],
-  setRemove: ['bytes'],
-  sortedSetAdd: ['float64', 'bytes'],
-  sortedSetRemove: ['bytes'],
-  listPush: ['uint8', 'bytes'],
-  listPop: ['uint8'],
-  listInsert: ['integer', 'bytes'],
-  listReplace: ['integer', 'bytes'],
-  listRemoveRange: ['integer', 'integer'],
-  listRemoveEqual: ['integer', 'uint8', 'bytes'],
-  streamAdd: ['bytes', 'bytes'],
-  streamTrim: ['integer'],
-  streamDelete: ['bytes'],
-  streamSetIds: ['bytes', 'float64', 'bytes'],
-  streamGroup: ['bytes', 'bytes', 'float64'],
-  streamGroupDelete: ['bytes'],
-  streamConsumer: ['bytes', 'bytes'],
-  streamConsumerDelete: ['bytes', 'bytes'],
-  streamDeliver: ['bytes', 'bytes', 'float64', 'float64', 'integer', 'uint8'],
-  streamGive: ['bytes', 'bytes', 'bytes', 'float64', 'integer'],
-  streamAcknowledge: ['bytes', 'bytes'],
-  jsonPatch: ['bytes', 'integer', 'integer', 'bytes'],
-  bloomPage: ['integer', 'bytes'],
-  bloomAdd: ['bytes'],
-  series: ['series'],
-  sortedSetRemoveRange: ['float64', 'bytes', 'float64', 'bytes'],
-  libraryPut: ['bytes'],
-  libraryDelete: [],
-  scriptPut: ['bytes'],
-  scriptDelete: [],
-  catalogPut: ['bytes'],
-  catalogDelete: [],
-  followingPut: ['bytes'],
-  followingDelete: [],
+interface EffectProperties {
+  /** The effect changes elements of the key's collection, the key as a whole, or no single key. */
+  readonly scope: 'element' | 'key' | 'shard';
+  /** The format level that a member needs to apply the effect. */
+  readonly level: number;
+  /** The effect may add far more memory than its own size. */
+  readonly mayExpand: boolean;
+  /** The operands after the key. */
+  readonly operands: readonly Operand[];
+}
+
+const PROPERTIES: Readonly<Record<keyof typeof EFFECT, EffectProperties>> = {
+  set: { scope: 'key', level: 0, mayExpand: false, operands: ['flags', 'bytes'] },
+  delete: { scope: 'key', level: 0, mayExpand: false, operands: [] },
+  expired: { scope: 'key', level: 0, mayExpand: false, operands: [] },
+  setExpiry: { scope: 'key', level: 0, mayExpand: false, operands: ['float64'] },
+  overwrite: { scope: 'key', level: 0, mayExpand: true, operands: ['integer', 'bytes'] },
+  hashSet: { scope: 'element', level: 0, mayExpand: false, operands: ['bytes', 'bytes'] },
+  hashDelete: { scope: 'element', level: 0, mayExpand: false, operands: ['bytes'] },
+  rename: { scope: 'key', level: 0, mayExpand: false, operands: ['bytes'] },
+  hashSetUntil: {
+    scope: 'element',
+    level: 2,
+    mayExpand: false,
+    operands: ['bytes', 'float64', 'bytes'],
+  },
+  hashExpire: { scope: 'element', level: 2, mayExpand: false, operands: ['bytes', 'float64'] },
+  copy: { scope: 'key', level: 0, mayExpand: true, operands: ['bytes'] },
+  flushAll: { scope: 'shard', level: 0, mayExpand: false, operands: [] },
+  dropSlot: { scope: 'shard', level: 0, mayExpand: false, operands: [] },
+  setAdd: { scope: 'element', level: 0, mayExpand: false, operands: ['bytes'] },
+  setRemove: { scope: 'element', level: 0, mayExpand: false, operands: ['bytes'] },
+  sortedSetAdd: { scope: 'element', level: 0, mayExpand: false, operands: ['float64', 'bytes'] },
+  sortedSetRemove: { scope: 'element', level: 0, mayExpand: false, operands: ['bytes'] },
+  listPush: { scope: 'element', level: 0, mayExpand: false, operands: ['uint8', 'bytes'] },
+  listPop: { scope: 'element', level: 0, mayExpand: false, operands: ['uint8'] },
+  listInsert: { scope: 'element', level: 0, mayExpand: false, operands: ['integer', 'bytes'] },
+  listReplace: { scope: 'element', level: 0, mayExpand: false, operands: ['integer', 'bytes'] },
+  listRemoveRange: {
+    scope: 'element',
+    level: 0,
+    mayExpand: false,
+    operands: ['integer', 'integer'],
+  },
+  listRemoveEqual: {
+    scope: 'element',
+    level: 0,
+    mayExpand: false,
+    operands: ['integer', 'uint8', 'bytes'],
+  },
+  streamAdd: { scope: 'element', level: 2, mayExpand: false, operands: ['bytes', 'bytes'] },
+  streamTrim: { scope: 'element', level: 2, mayExpand: false, operands: ['integer'] },
+  streamDelete: { scope: 'element', level: 2, mayExpand: false, operands: ['bytes'] },
+  streamSetIds: {
+    scope: 'element',
+    level: 2,
+    mayExpand: false,
+    operands: ['bytes', 'float64', 'bytes'],
+  },
+  streamGroup: {
+    scope: 'element',
+    level: 2,
+    mayExpand: false,
+    operands: ['bytes', 'bytes', 'float64'],
+  },
+  streamGroupDelete: { scope: 'element', level: 2, mayExpand: false, operands: ['bytes'] },
+  streamConsumer: { scope: 'element', level: 2, mayExpand: false, operands: ['bytes', 'bytes'] },
+  streamConsumerDelete: {
+    scope: 'element',
+    level: 2,
+    mayExpand: false,
+    operands: ['bytes', 'bytes'],
+  },
+  streamDeliver: {
+    scope: 'element',
+    level: 2,
+    mayExpand: false,
+    operands: ['bytes', 'bytes', 'float64', 'float64', 'integer', 'uint8'],
+  },
+  streamGive: {
+    scope: 'element',
+    level: 2,
+    mayExpand: false,
+    operands: ['bytes', 'bytes', 'bytes', 'float64', 'integer'],
+  },
+  streamAcknowledge: { scope: 'element', level: 2, mayExpand: false, operands: ['bytes', 'bytes'] },
+  jsonPatch: {
+    scope: 'element',
+    level: 6,
+    mayExpand: false,
+    operands: ['bytes', 'integer', 'integer', 'bytes'],
+  },
+  bloomPage: { scope: 'element', level: 7, mayExpand: false, operands: ['integer', 'bytes'] },
+  bloomAdd: { scope: 'element', level: 7, mayExpand: true, operands: ['bytes'] },
+  series: { scope: 'key', level: 7, mayExpand: false, operands: ['series'] },
+  sortedSetRemoveRange: {
+    scope: 'element',
+    level: 7,
+    mayExpand: false,
+    operands: ['float64', 'bytes', 'float64', 'bytes'],
+  },
+  libraryPut: { scope: 'shard', level: 3, mayExpand: false, operands: ['bytes'] },
+  libraryDelete: { scope: 'shard', level: 3, mayExpand: false, operands: [] },
+  scriptPut: { scope: 'shard', level: 6, mayExpand: false, operands: ['bytes'] },
+  scriptDelete: { scope: 'shard', level: 6, mayExpand: false, operands: [] },
+  catalogPut: { scope: 'shard', level: 6, mayExpand: false, operands: ['bytes'] },
+  catalogDelete: { scope: 'shard', level: 6, mayExpand: false, operands: [] },
+  followingPut: { scope: 'shard', level: 6, mayExpand: false, operands: ['bytes'] },
+  followingDelete: { scope: 'shard', level: 6, mayExpand: false, operands: [] },
 };
 
 /** The operands after the key, by op number. */
 export const OPERANDS: (readonly Operand[] | undefined)[] = [[]];
 /** By op number: 1 for the effects on the elements of a collection, which may be part of a series. */
 const IS_ELEMENT_OP = new Uint8Array(256);
+const IS_SHARD_OP = new Uint8Array(256);
+const MAY_EXPAND = new Uint8Array(256);
+const LEVELS = new Uint8Array(256);
 for (const [name, op] of Object.entries(EFFECT)) {
-  OPERANDS[op] = OPERANDS_OF[name as keyof typeof EFFECT];
-  if (/^(hash|setAdd|setRemove|sortedSet|list|stream|json|bloom)/.test(name)) IS_ELEMENT_OP[op] = 1;
+  const properties = PROPERTIES[name as keyof typeof EFFECT];
+  OPERANDS[op] = properties.operands;
+  IS_ELEMENT_OP[op] = Number(properties.scope === 'element');
+  IS_SHARD_OP[op] = Number(properties.scope === 'shard');
+  MAY_EXPAND[op] = Number(properties.mayExpand);
+  LEVELS[op] = properties.level;
+}
+
+/** The format level that a member needs to apply the effect. The effects inside a series are not considered. */
+export function levelOfEffect(op: number): number {
+  return LEVELS[op];
+}
+
+/** True if the effect may add far more memory than its own size. The effects inside a series are not considered. */
+export function mayExpand(op: number): boolean {
+  return MAY_EXPAND[op] === 1;
 }
 
 /** True if this release knows the op. */
@@ -225,8 +302,7 @@ export function isEffect(op: number): op is EffectOp {
 
 /** True if the effect changes the key that it names, or with `rename` and `copy` also its destination. */
 export function isKeyEffect(op: number): boolean {
-  const isSlotless = op >= EFFECT.libraryPut && op <= EFFECT.followingDelete;
-  return !isSlotless && op !== EFFECT.flushAll && op !== EFFECT.dropSlot;
+  return IS_SHARD_OP[op] !== 1;
 }
 
 /** Advances the reader from the end of an effect's key to the end of the effect. */

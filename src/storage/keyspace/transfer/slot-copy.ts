@@ -18,11 +18,16 @@ import { isLibraryOp } from '#storage/keyspace/libraries.ts';
 import { type ByteWriter, equalBytes, fromLatin1, latin1 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { tableOf } from '#storage/keyspace/databases.ts';
-import { COMPACT_LEVEL, EFFECT, EffectWriter } from '#storage/keyspace/effects/effects.ts';
+import {
+  COMPACT_LEVEL,
+  EFFECT,
+  EffectWriter,
+  levelOfEffect,
+} from '#storage/keyspace/effects/effects.ts';
 import type { ElementRecorder } from '#storage/keyspace/effects/element-recorder.ts';
 import { EffectReader } from '#storage/keyspace/effects/reader.ts';
 import { SLOT_SPAN } from '#storage/keyspace/slot-index.ts';
-import { BLOOM_LEVEL, JSON_LEVEL, levelOfType, type ValueType } from '#storage/keyspace/record.ts';
+import { levelOfType, type ValueType } from '#storage/keyspace/record.ts';
 import type { Store } from '#storage/keyspace/store.ts';
 import { LoadWaiter } from '#storage/keyspace/tier/read-ahead.ts';
 import type { Tier } from '#storage/keyspace/tier/tier.ts';
@@ -30,6 +35,8 @@ import { DECLARATIONS } from '#storage/keyspace/types/declarations.ts';
 import type { PartCopy } from './part-copy.ts';
 import type { RecordReader } from './record-reader.ts';
 
+/** The format level that introduced slot migration, which every receiver therefore reads. */
+const MIGRATION_LEVEL = 4;
 /** Number of records that one table scan call visits. */
 const FOUND_AT_ONCE = 64;
 /** After this many restarts, a value is assumed to change too fast to be copied. */
@@ -274,15 +281,13 @@ export class SlotCopy {
 
   #forwardWhole(): void {
     const { op, bytes, start, end } = this.#effects;
-    if (op === EFFECT.jsonPatch) this.#needs(JSON_LEVEL);
-    if (op === EFFECT.bloomPage) this.#needs(BLOOM_LEVEL);
-    if (isCompact(op)) this.#needs(COMPACT_LEVEL);
+    this.#needs(levelOfEffect(op));
     this.#recorder.setLevel(0);
     this.#out.raw(bytes, start, end);
   }
 
   #needs(level: number): void {
-    this.formatLevel = Math.max(this.formatLevel, level);
+    if (level > MIGRATION_LEVEL) this.formatLevel = Math.max(this.formatLevel, level);
   }
 
   /** Handles an effect on a missing key. */
@@ -296,7 +301,7 @@ export class SlotCopy {
       return;
     }
     if (op === EFFECT.setExpiry || !this.#isBegun(bytes, keyStart, keyEnd)) return;
-    if (isCompact(op)) this.#needs(COMPACT_LEVEL);
+    this.#needs(levelOfEffect(op));
     if (op === EFFECT.series) {
       // The forwarded part of the series is a series too.
       this.#recorder.setLevel(COMPACT_LEVEL);
@@ -354,10 +359,6 @@ export class SlotCopy {
     this.#recorder.dropSlot(slot);
     if (this.#begun !== null && this.slot === slot) this.#begun = null;
   }
-}
-
-function isCompact(op: number): boolean {
-  return op === EFFECT.series || op === EFFECT.sortedSetRemoveRange;
 }
 
 function isLarge(reader: RecordReader): boolean {
