@@ -4,14 +4,12 @@
  */
 import type { ByteWriter } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
-import { Budget } from '#storage/json/limits.ts';
 import { Crc64 } from './crc64.ts';
 import { UnsupportedValueError } from './damage.ts';
 import { describeUnsupported, isValkey, typeOf } from './dialect.ts';
 import { RdbInput } from './input.ts';
-import { BloomReader } from './modules/bloom-reader.ts';
-import { readDocument, visitPages } from './modules/json-reader.ts';
-import { BLOOM_MODULE, JSON_MODULE, readModuleType } from './modules/framing.ts';
+import { hasCodec, MODULE_CODECS } from './modules/codecs.ts';
+import { readModuleType } from './modules/framing.ts';
 import { readValue, type ValueVisitor } from './value-reader.ts';
 import { RDB_TYPE } from './value-types.ts';
 
@@ -63,14 +61,10 @@ export function readPayload(
   const code = input.uint8();
   const type = typeOf(code, version);
   const module = type === RDB_TYPE.module ? readModuleType(input) : null;
-  if (module?.name === JSON_MODULE) {
-    to.begin(JSON_MODULE, false);
-    visitPages(readDocument(input, module.version, new Budget(), longestStringBytes), to);
-    return;
-  }
-  if (module?.name === BLOOM_MODULE) {
-    to.begin(BLOOM_MODULE, false);
-    new BloomReader(input, module.version, longestStringBytes).visitPages(to);
+  if (module !== null && hasCodec(module.name)) {
+    const codec = MODULE_CODECS[module.name];
+    to.begin(module.name, false);
+    codec.read(input, module.version, { maxBytes: longestStringBytes }).visitPages(to);
     return;
   }
   const unsupported =

@@ -14,7 +14,7 @@ import { Zipmap } from './encodings/zipmap.ts';
 import { ExpiringRow } from './expiring-row.ts';
 import type { RdbInput } from './input.ts';
 import { ListpackQuicklist, ZiplistQuicklist } from './lists.ts';
-import type { BLOOM_MODULE, JSON_MODULE } from './modules/framing.ts';
+import type { ModuleName } from './modules/codecs.ts';
 import { Piece } from './piece.ts';
 import type { Row } from './row.ts';
 import { StreamReader } from './stream-reader.ts';
@@ -39,10 +39,7 @@ export interface ValueVisitor extends CollectionVisitor {
   /** Receives the times of the stream consumer that the last part named. `activeAtMs` is null if it is unknown. */
   setConsumerTimes?(seenAtMs: number, activeAtMs: number | null): void;
   /** If `fieldsExpire` is true, each value of the hash is prefixed with its expiry time (expiring-row.ts). */
-  begin(
-    type: CollectionName | typeof JSON_MODULE | typeof BLOOM_MODULE,
-    fieldsExpire: boolean,
-  ): void;
+  begin(type: CollectionName | ModuleName, fieldsExpire: boolean): void;
 }
 
 /** The size limit for a value, and the overhead counted per element. A small input can expand to a very large value. */

@@ -65,7 +65,7 @@ export const EXPIRING_HASH_TYPES: ReadonlySet<number> = new Set([
   RDB_TYPE.hashValkey,
 ]);
 
-/** The RDB type that DUMP and export write for each `rdbForm` of a type declaration. Redis 7.0 and later reads all. */
+/** The RDB type that DUMP and export write for each built-in Redis type. Redis 7.0 and later reads all. */
 export const WRITTEN_RDB_TYPES = {
   string: RDB_TYPE.string,
   hash: RDB_TYPE.hash,
@@ -73,10 +73,6 @@ export const WRITTEN_RDB_TYPES = {
   set: RDB_TYPE.set,
   zset: RDB_TYPE.zset2,
   stream: RDB_TYPE.stream2,
-  /** The server needs its JSON module. */
-  json: RDB_TYPE.module,
-  /** The server needs Redis' Bloom module. */
-  bloom: RDB_TYPE.module,
 } as const;
 
 /** The collection types, as TYPE reports them. */

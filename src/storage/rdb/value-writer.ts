@@ -5,12 +5,11 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import type { ByteWriter } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
-import { BloomWriter } from './modules/bloom-writer.ts';
-import { JsonWriter } from './modules/json-writer.ts';
+import { hasCodec, MODULE_CODECS, type ModuleName, type ModuleWriter } from './modules/codecs.ts';
 import { writeLength } from './lengths.ts';
 import { endPayload } from './payload.ts';
 import { type SeenTimes, StreamWriter } from './stream-writer.ts';
-import { STREAM_TYPES, WRITTEN_RDB_TYPES } from './value-types.ts';
+import { RDB_TYPE, STREAM_TYPES, WRITTEN_RDB_TYPES } from './value-types.ts';
 
 export class ValueWriter {
   /** True if the output would exceed the size limit. The caller must then discard it. */
@@ -18,14 +17,17 @@ export class ValueWriter {
   readonly #out: ByteWriter;
   readonly #maxBytes: number;
   readonly #stream: StreamWriter | null;
-  readonly #module: JsonWriter | BloomWriter | null = null;
+  readonly #module: ModuleWriter | null;
 
-  constructor(out: ByteWriter, maxBytes: number, form: keyof typeof WRITTEN_RDB_TYPES) {
-    const type = WRITTEN_RDB_TYPES[form];
+  constructor(
+    out: ByteWriter,
+    maxBytes: number,
+    form: keyof typeof WRITTEN_RDB_TYPES | ModuleName,
+  ) {
+    const type = hasCodec(form) ? RDB_TYPE.module : WRITTEN_RDB_TYPES[form];
     out.uint8(type);
     this.#stream = STREAM_TYPES.has(type) ? new StreamWriter() : null;
-    if (form === 'json') this.#module = new JsonWriter();
-    if (form === 'bloom') this.#module = new BloomWriter(maxBytes);
+    this.#module = hasCodec(form) ? MODULE_CODECS[form].createWriter(maxBytes) : null;
     this.#out = out;
     this.#maxBytes = maxBytes;
   }
@@ -71,8 +73,7 @@ export class ValueWriter {
   end(seenAtMs?: SeenTimes): void {
     if (this.#module !== null) {
       this.#module.finish(this.#out);
-      const isOmitted = this.#module instanceof BloomWriter && this.#module.overflowed;
-      this.overflowed = isOmitted || this.#out.length > this.#maxBytes;
+      this.overflowed = this.#module.overflowed === true || this.#out.length > this.#maxBytes;
     }
     if (this.overflowed) return;
     this.#stream?.finish(this.#out, seenAtMs);

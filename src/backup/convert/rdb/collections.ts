@@ -6,12 +6,9 @@
  * arrived.
  */
 import type { ByteRange } from '#base/byte-range.ts';
-import { Budget } from '#storage/json/limits.ts';
 import {
   ENCODING_TIMED,
   LONGEST_BYTES,
-  TYPE_BLOOM,
-  TYPE_JSON,
   TYPE_STREAM,
   VALUE_TYPES,
   type ValueType,
@@ -19,8 +16,7 @@ import {
 import type { RecordHead, RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
 import { DamagedError, ensure } from '#storage/rdb/damage.ts';
 import type { RdbInput } from '#storage/rdb/input.ts';
-import { BloomReader } from '#storage/rdb/modules/bloom-reader.ts';
-import { readDocument, visitPages } from '#storage/rdb/modules/json-reader.ts';
+import { MODULE_CODECS, type ModuleName } from '#storage/rdb/modules/codecs.ts';
 import { isUnpacked, skipElement } from '#storage/rdb/loose.ts';
 import { StreamReader } from '#storage/rdb/stream-reader.ts';
 import { CollectionReader } from '#storage/rdb/value-reader.ts';
@@ -84,19 +80,11 @@ export class RdbCollections {
     return isUnpacked(type) ? this.#unpacked(type, head, key) : this.#packed(type, head, key);
   }
 
-  /** Reads a JSON document of this encoding version. */
-  document(version: number, head: MutableRecordHead, key: ByteRange): void {
-    const pages = readDocument(this.#input, version, new Budget(DOCUMENT_WORK));
-    this.#begin(head, key, TYPE_JSON, 0, pages.length);
-    visitPages(pages, this.#visitor);
-    this.#visitor.end();
-  }
-
-  /** Reads a Bloom filter of this encoding version. */
-  bloomFilter(version: number, head: MutableRecordHead, key: ByteRange): void {
-    const reader = new BloomReader(this.#input, version);
-    this.#begin(head, key, TYPE_BLOOM, 0, reader.countPages());
-    reader.visitPages(this.#visitor);
+  /** Reads a module value of this encoding version. */
+  moduleValue(name: ModuleName, version: number, head: MutableRecordHead, key: ByteRange): void {
+    const value = MODULE_CODECS[name].read(this.#input, version, { maxWork: DOCUMENT_WORK });
+    this.#begin(head, key, VALUE_TYPES[name], 0, value.countPages());
+    value.visitPages(this.#visitor);
     this.#visitor.end();
   }
 

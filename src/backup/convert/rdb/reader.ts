@@ -31,13 +31,8 @@ import {
   isValkey,
   typeOf,
 } from '#storage/rdb/dialect.ts';
-import {
-  BLOOM_MODULE,
-  JSON_MODULE,
-  readModuleType,
-  skipKeyMetadata,
-  skipModuleItem,
-} from '#storage/rdb/modules/framing.ts';
+import { hasCodec } from '#storage/rdb/modules/codecs.ts';
+import { readModuleType, skipKeyMetadata, skipModuleItem } from '#storage/rdb/modules/framing.ts';
 import { Piece } from '#storage/rdb/piece.ts';
 import { RDB_TYPE } from '#storage/rdb/value-types.ts';
 import { AofError } from './aof-error.ts';
@@ -391,7 +386,7 @@ export class RdbReader {
     const own = this.#own;
     input.string(own);
     const module = type === RDB_TYPE.module ? readModuleType(input) : null;
-    if (module !== null && module.name !== JSON_MODULE && module.name !== BLOOM_MODULE) {
+    if (module !== null && !hasCodec(module.name)) {
       this.#module(module.name).keys++;
       this.#moduleStrings = undefined;
       this.#stage = 'module';
@@ -406,10 +401,9 @@ export class RdbReader {
     const key = this.#name(isImported ? this.#database : 0);
     if (type === RDB_TYPE.string) {
       this.#string(visitor, key);
-    } else if (module !== null) {
+    } else if (module !== null && hasCodec(module.name)) {
       this.#collections.visitor = visitor;
-      if (module.name === JSON_MODULE) this.#collections.document(module.version, this.#head, key);
-      else this.#collections.bloomFilter(module.version, this.#head, key);
+      this.#collections.moduleValue(module.name, module.version, this.#head, key);
       this.#moduleLevel = Math.max(this.#moduleLevel, levelOfType(this.#head.type));
     } else {
       this.#collections.visitor = visitor;

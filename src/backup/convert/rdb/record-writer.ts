@@ -12,8 +12,7 @@ import type { RecordPartVisitor, RecordHead } from '#storage/keyspace/transfer/r
 import type { RdbForm } from '#storage/keyspace/types/declaration.ts';
 import { DECLARATIONS } from '#storage/keyspace/types/declarations.ts';
 import { ExpiringFields } from '#storage/rdb/expiring-fields.ts';
-import { BloomWriter } from '#storage/rdb/modules/bloom-writer.ts';
-import { JsonWriter } from '#storage/rdb/modules/json-writer.ts';
+import { hasCodec, MODULE_CODECS, type ModuleWriter } from '#storage/rdb/modules/codecs.ts';
 import { writeLength } from '#storage/rdb/lengths.ts';
 import { RDB_TYPE, WRITTEN_RDB_TYPES } from '#storage/rdb/value-types.ts';
 import { BufferedStream } from './buffered-stream.ts';
@@ -29,11 +28,10 @@ const KEPT_BYTES = 4 * 1024 * 1024;
 const NO_STORAGE_INDEX = -1;
 
 /** Buffers a value that can be encoded only when all its elements have arrived. */
-type WholeValue = BufferedStream | JsonWriter | BloomWriter;
+type WholeValue = BufferedStream | ModuleWriter;
 
 function wholeValueOf(form: RdbForm | null): WholeValue | null {
-  if (form === 'json') return new JsonWriter();
-  if (form === 'bloom') return new BloomWriter();
+  if (form !== null && hasCodec(form)) return MODULE_CODECS[form].createWriter(Infinity);
   return form === 'stream' ? new BufferedStream() : null;
 }
 
@@ -198,7 +196,7 @@ export class RdbRecordWriter implements RecordPartVisitor {
 
   addField(field: ByteRange, value: ByteRange): boolean {
     this.#left--;
-    if (this.#whole instanceof JsonWriter || this.#whole instanceof BloomWriter) {
+    if (this.#whole !== null && !(this.#whole instanceof BufferedStream)) {
       this.#whole.add(field, new Uint8Array(value.bytes.subarray(value.start, value.end)));
       return true;
     }
@@ -351,7 +349,7 @@ export class RdbRecordWriter implements RecordPartVisitor {
     const { rdbForm } = DECLARATIONS[type];
     if (rdbForm === null)
       throw new RdbUnsupportedTypeError(bytes.subarray(own, end), TYPE_NAMES[type]);
-    out.uint8(WRITTEN_RDB_TYPES[rdbForm]);
+    out.uint8(hasCodec(rdbForm) ? RDB_TYPE.module : WRITTEN_RDB_TYPES[rdbForm]);
     writeLength(out, end - own);
     out.view(view, own, end);
   }

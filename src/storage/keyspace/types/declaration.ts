@@ -11,6 +11,8 @@ import type { Opening, OpenValue } from '#storage/keyspace/transfer/open-value.t
 import type { Copying, PartCopy } from '#storage/keyspace/transfer/part-copy.ts';
 import type { RecordReader } from '#storage/keyspace/transfer/record-reader.ts';
 import type { Collection, Values } from '#storage/keyspace/values.ts';
+import type { ModuleName } from '#storage/rdb/modules/codecs.ts';
+import type { CollectionName } from '#storage/rdb/value-types.ts';
 import type { EffectHandler, EffectKinds } from './effect-handler.ts';
 import type { ElementSink, ElementVisitor } from './element-visitor.ts';
 import type { BuilderStore, TypeStore } from './type-store.ts';
@@ -33,8 +35,8 @@ export interface HeldValue {
   readonly values: Values;
 }
 
-/** The Redis types that the RDB format can represent. */
-export type RdbForm = 'string' | 'hash' | 'list' | 'set' | 'zset' | 'stream' | 'json' | 'bloom';
+/** The Redis type as which a value is written. A module type needs a codec in storage/rdb/modules/codecs.ts. */
+export type RdbForm = 'string' | CollectionName | ModuleName;
 
 interface CommonDeclaration<Api> {
   /** True if elements have an index, which the snapshot parts of a large value then contain. */

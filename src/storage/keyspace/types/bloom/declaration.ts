@@ -12,7 +12,7 @@ import { BLOOM_EFFECTS, BloomEffects } from './effects.ts';
 export const bloomType: CollectionDeclaration<BloomFilters> = {
   isIndexed: false,
   largestEncoding: 0,
-  rdbForm: 'bloom',
+  rdbForm: 'MBbloom--',
   effects: BLOOM_EFFECTS,
   extraWords: [],
   createCollection: (arena, hashSeed) => new Hash(arena, hashSeed),

@@ -11,7 +11,7 @@ import { JsonEffects } from './effects.ts';
 export const jsonType: CollectionDeclaration<JsonDocuments> = {
   isIndexed: false,
   largestEncoding: 0,
-  rdbForm: 'json',
+  rdbForm: 'ReJSON-RL',
   effects: { [EFFECT.jsonPatch]: 'creates' },
   extraWords: [],
   createCollection: (arena, hashSeed) => new PageMap(arena, hashSeed),
