@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { slotOfKey, type SlotRange } from '#base/slot.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import { ALL, expectReport, RecordedCluster, UPPER } from './testing/recorded-cluster.ts';
 import type { RecordedShard } from './testing/recorded-shard.ts';
 
@@ -147,20 +148,23 @@ function isIn(key: string, first: number, last: number): boolean {
   return first <= slot && slot <= last;
 }
 
-test.each([1])('random reshardings with skewed clocks match the model (seed %i)', async (seed) => {
-  const random = new Prng(seed);
-  const cluster = await RecordedCluster.create();
-  await cluster.addShard('0001', ALL);
-  await cluster.takeBase(1000);
-  const history = new RandomHistory(cluster, random);
-  for (let round = 0; round < 20; round++) await history.reshard();
-  await cluster.store(9000, 40);
-  for (let timeMs = 2100; timeMs < history.nowMs + 200; timeMs += 100 + random.below(200)) {
-    const { base, cuts } = expectReport('plan', await cluster.plan(timeMs));
-    const indexes = Object.fromEntries(cuts.map(({ shard, index }) => [shard, index]));
-    const choices = random.chance(0.5) ? { base, indexes } : {};
-    expect(await cluster.stringsAt(timeMs, choices), `at ${timeMs}`).toEqual(
-      history.stringsAt(timeMs),
-    );
-  }
-});
+test.each(seeds(1))(
+  'random reshardings with skewed clocks match the model (seed %i)',
+  async (seed) => {
+    const random = new Prng(seed);
+    const cluster = await RecordedCluster.create();
+    await cluster.addShard('0001', ALL);
+    await cluster.takeBase(1000);
+    const history = new RandomHistory(cluster, random);
+    for (let round = 0; round < 20; round++) await history.reshard();
+    await cluster.store(9000, 40);
+    for (let timeMs = 2100; timeMs < history.nowMs + 200; timeMs += 100 + random.below(200)) {
+      const { base, cuts } = expectReport('plan', await cluster.plan(timeMs));
+      const indexes = Object.fromEntries(cuts.map(({ shard, index }) => [shard, index]));
+      const choices = random.chance(0.5) ? { base, indexes } : {};
+      expect(await cluster.stringsAt(timeMs, choices), `at ${timeMs}`).toEqual(
+        history.stringsAt(timeMs),
+      );
+    }
+  },
+);

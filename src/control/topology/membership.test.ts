@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import {
   type MembershipStep,
   nextMembershipStep,
@@ -307,7 +308,7 @@ class Model {
 
 test('after any sequence of disk losses, the voters are exactly the current members', () => {
   let steps = 0;
-  for (let seed = 1; seed <= 300; seed++) {
+  for (const seed of seeds(300)) {
     const random = new Prng(seed);
     const model = new Model();
     const live = (at: number, down: ReadonlySet<number>): boolean =>

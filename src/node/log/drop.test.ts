@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import type { Entry } from '#protocol/log/entry.ts';
 import type { Persist } from '#node/raft/raft.ts';
 import type { Log } from './log.ts';
@@ -108,7 +109,7 @@ test('the active segment is kept even if none of its entries is needed', async (
 });
 
 test('the first index and the terms survive reopening after any truncations and drops', async () => {
-  for (let seed = 1; seed <= 40; seed++) {
+  for (const seed of seeds(40)) {
     const random = new Prng(seed);
     const disk = new SimulatedDisk();
     const { log } = open(disk);

@@ -1,6 +1,7 @@
 /** Tests the log and the snapshot files on a disk that fails, hangs or is full. */
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import type { Entry } from '#protocol/log/entry.ts';
 import type { Log } from './log.ts';
 import { openLog } from './open.ts';
@@ -63,7 +64,7 @@ function publish(
 
 test('after a failed sync no write is reported as durable, and recovery makes durable whatever it reads', async () => {
   let seen = 0;
-  for (let seed = 1; seed <= 30; seed++) {
+  for (const seed of seeds(30)) {
     const random = new Prng(seed);
     const disk = new SimulatedDisk();
     const { log, persisted, failures } = open(disk);

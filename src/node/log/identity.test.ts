@@ -3,6 +3,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import { openIdentity } from './identity.ts';
 import { SimulatedDisk } from './testing/simulated-disk.ts';
 
@@ -65,7 +66,7 @@ test('a retired memberId is never reused, and its log and bootstrap record are a
 
 test('a power cut while a memberId is retired leaves either the old member intact or the new one empty', () => {
   let finishedLater = 0;
-  for (let seed = 1; seed <= 300; seed++) {
+  for (const seed of seeds(300)) {
     const random = new Prng(seed);
     let disk = new SimulatedDisk();
     const identity = openIdentity<TestRecord>(DIRECTORY, disk);
@@ -139,7 +140,7 @@ test('a disk that lost only its identity file is not treated as empty', () => {
 
 test('a power cut at any moment leaves the old state or the new one', () => {
   let cuts = 0;
-  for (let seed = 1; seed <= 300; seed++) {
+  for (const seed of seeds(300)) {
     const random = new Prng(seed);
     const disk = new SimulatedDisk();
     const identity = openIdentity<TestRecord>(DIRECTORY, disk);

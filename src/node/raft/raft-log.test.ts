@@ -1,6 +1,7 @@
 /** Tests the in-memory Raft log and its fallback to reading from disk. */
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import type { Entry } from '#protocol/log/entry.ts';
 import { Tally, majorityOf } from './leader/quorum.ts';
 import { RaftLog } from './raft-log.ts';
@@ -108,7 +109,7 @@ class ModeledLog {
 }
 
 test('the log matches a reference array at any index after random operations', () => {
-  for (let seed = 1; seed <= 50; seed++) {
+  for (const seed of seeds(50)) {
     const twin = new ModeledLog(seed);
     for (let step = 0; step < 200; step++) {
       twin.change();

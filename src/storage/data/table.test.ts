@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import { BYTE_SHIFT, CHUNK_SHIFT, MAX_CHUNKS, UNIT_MASK } from './address.ts';
 import { Arena, ArenaFullError, blockBytes } from './arena.ts';
 import { FIRST_NEGATIVE_CHUNK, testArena } from '#storage/data/testing/arena.ts';
@@ -141,7 +142,7 @@ test('keys and values can be from empty to megabytes long', () => {
 });
 
 test('a scan returns each stable entry exactly once, in hash order, while the table grows and shrinks', () => {
-  for (const seed of [1, 2, 3, 4]) {
+  for (const seed of seeds(4)) {
     const random = new Prng(seed);
     const checked = new Checked(testArena(), 0, [seed, 5]);
     const { table, root } = checked;

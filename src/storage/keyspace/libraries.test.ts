@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { latin1, utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import { readVersion } from '#storage/snapshot/format.ts';
 import { fileOf, HEAD, load } from '#storage/snapshot/testing/file.ts';
 import type { Keyspace } from './keyspace.ts';
@@ -26,7 +27,7 @@ function fromSnapshot({ keyspace }: Driver): Driver {
   return driver;
 }
 
-for (const seed of [1, 2, 3]) {
+for (const seed of seeds(3)) {
   test(`libraries match a simple map model on replicas, after undo and after loading a snapshot (seed ${seed})`, () => {
     const random = new Prng(seed);
     const primary = new Driver('primary');

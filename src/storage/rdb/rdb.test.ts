@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import type { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, fromLatin1, latin1, utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import { Crc64 } from './crc64.ts';
 import { DamagedError, TooLargeError } from './damage.ts';
 import { RdbInput } from './input.ts';
@@ -82,7 +83,7 @@ test('the checksum does not depend on how the input is split', () => {
 });
 
 test('all encodings of a type produce the same value', () => {
-  for (let seed = 1; seed <= 30; seed++) {
+  for (const seed of seeds(30)) {
     const values = new Map<string, string[]>();
     for (const { type, payload } of drawSamples(new Prng(seed))) {
       expect(isPayload(payload, 0, payload.length)).toBe(true);
@@ -117,7 +118,7 @@ function damaged({ payload }: Sample, random: Prng): Uint8Array {
 test('a corrupt payload is rejected or parsed, and is never read past its end', () => {
   let refused = 0;
   const others: string[] = [];
-  for (let seed = 1; seed <= 60; seed++) {
+  for (const seed of seeds(60)) {
     const random = new Prng(seed);
     for (const sample of drawSamples(random)) {
       const payload = damaged(sample, random);

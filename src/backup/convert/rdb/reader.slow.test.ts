@@ -2,12 +2,13 @@ import { expect, test } from 'vitest';
 import { loadRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { readPayload } from '#storage/rdb/payload.ts';
 import { drawSamples } from '#storage/rdb/testing/forms.ts';
 
 test('every encoding of every type loads the same value as RESTORE, with any chunk size', () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seeds(20)) {
     const random = new Prng(seed);
     const expected = new Driver('replica');
     const { keyspace } = expected;

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { type NewShard, Resharder } from '#backup/convert/reshard.ts';
 import { exportRdb, loadRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { Prng } from '#base/prng.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import { NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { RandomChanges } from '#storage/keyspace/testing/random-changes.ts';
@@ -46,7 +47,7 @@ function expectSame(rdb: Uint8Array): void {
 }
 
 test('each new shard receives the RDB records of its own slots', () => {
-  for (let seed = 1; seed <= 8; seed++) {
+  for (const seed of seeds(8)) {
     const file = new RdbFile(11).op(254, 0);
     for (const [i, sample] of drawSamples(new Prng(seed)).entries()) file.value(`key ${i}`, sample);
     expectSame(file.end());

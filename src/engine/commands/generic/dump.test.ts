@@ -1,6 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import { engineOf } from '#engine/commands/server/version.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
 import { addLabels, registerLabelsType } from '#storage/keyspace/testing/example-type.ts';
@@ -60,7 +61,7 @@ test('a corrupt stream payload is rejected or restored, and the replica stays id
   const payload = dumped(whole, 's');
   let refused = 0;
   const engine = new Engine();
-  for (let seed = 1; seed <= 300; seed++) {
+  for (const seed of seeds(300)) {
     const random = new Prng(seed);
     const body = payload.slice(0, -8);
     for (let changes = 1 + random.below(2); changes > 0; changes--) {
@@ -145,7 +146,7 @@ test('a corrupt payload leaves the key unchanged and leaks no memory', () => {
 });
 
 test('RESTORE of valid and corrupt payloads in every encoding is replicated and can be undone', () => {
-  for (let seed = 1; seed <= 15; seed++) {
+  for (const seed of seeds(15)) {
     const random = new Prng(seed);
     const engine = new Engine();
     engine.call('SET', 'k', 'old');

@@ -3,6 +3,7 @@ import { assert, describe, expect, test } from 'vitest';
 import { ByteWriter, text, utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
 import { HEADER_PAGE, readHeader } from '#storage/json/document/pages.ts';
 import { parsePath } from '#storage/json/path/parser.ts';
@@ -129,7 +130,7 @@ class Run {
   }
 }
 
-describe.each([1, 2, 3])('seed %i', (seed) => {
+describe.each(seeds(3))('seed %i', (seed) => {
   test('a replica has the same document, and no page is leaked', () => {
     const run = new Run(seed);
     const { engine, keyspace } = run;

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
 
 /** Returns the bulk strings of a flat reply. */
@@ -93,7 +94,7 @@ function step(engine: Engine, model: Model, random: Prng): [string[], string, st
 }
 
 test('random sequences of list commands match an array model', () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (const seed of seeds(20)) {
     const engine = new Engine();
     const model = new Model();
     const random = new Prng(seed);

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { latin1, text, utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import { JsonDocument } from '#storage/json/document/document.ts';
 import { PageOverlay } from '#storage/json/document/pages.ts';
 import { createDocument } from '#storage/json/document/splitter.ts';
@@ -65,7 +66,7 @@ test.each(['', '$a', '$.', '$...a', '$[', '$[a]', '$[::0]', '$["a]', '$[?(@.a==)
   },
 );
 
-test.each([1, 2])('random paths select the same values as a simple model (seed %i)', (seed) => {
+test.each(seeds(2))('random paths select the same values as a simple model (seed %i)', (seed) => {
   const random = new Prng(seed);
   for (let round = 0; round < 40; round++) {
     const value = randomJson(random, pick(random, [30, 1500]));
@@ -80,7 +81,7 @@ test.each([1, 2])('random paths select the same values as a simple model (seed %
   }
 });
 
-test.each([1, 2])('a mutated path gives valid JSON or a JsonError (seed %i)', (seed) => {
+test.each(seeds(2))('a mutated path gives valid JSON or a JsonError (seed %i)', (seed) => {
   const random = new Prng(seed);
   const failures: unknown[] = [];
   const alphabet = [...Array.from('$@.*[]()?!\'"\\:,-09 =<~&|{é'), '9'.repeat(400)];
@@ -121,7 +122,7 @@ function randomPattern(random: Prng, depth: number): string {
   return Array.from({ length: 1 + random.below(3) }, term).join('');
 }
 
-test.each([1, 2])('regular expressions match as in JavaScript (seed %i)', (seed) => {
+test.each(seeds(2))('regular expressions match as in JavaScript (seed %i)', (seed) => {
   const random = new Prng(seed);
   for (let round = 0; round < 1000; round++) {
     const pattern = randomPattern(random, 2);

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { fromLatin1, latin1, text, utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import { JsonError } from '#storage/json/errors.ts';
 import { Budget } from '#storage/json/limits.ts';
 import { readNumbers, readString } from '#storage/json/readers.ts';
@@ -12,7 +13,7 @@ import { TextOutput } from './output.ts';
 const compact = (source: string): string => text(parseJson(utf8(source), new Budget()).text);
 const ALPHABET = Array.from('{}[],:"\\u0019e-+.tn \n\x01\x80\xa0\xc3\xe0\xed\xf4');
 
-test.each([1, 2])(
+test.each(seeds(2))(
   'spelling does not affect compact text, and indenting restores it (seed %i)',
   (seed) => {
     const random = new Prng(seed);
@@ -47,19 +48,22 @@ function parseStrictly(bytes: Uint8Array): unknown {
   }
 }
 
-test.each([1, 2])('mutated text is accepted exactly if JSON.parse accepts it (seed %i)', (seed) => {
-  const random = new Prng(seed);
-  for (let round = 0; round < 2000; round++) {
-    const source = mutate(random, latin1(utf8(JSON.stringify(randomJson(random, 8)))), ALPHABET);
-    let parsed: unknown;
-    try {
-      parsed = JSON.parse(text(parseJson(fromLatin1(source), new Budget()).text));
-    } catch (error) {
-      if (!(error instanceof JsonError)) throw error;
+test.each(seeds(2))(
+  'mutated text is accepted exactly if JSON.parse accepts it (seed %i)',
+  (seed) => {
+    const random = new Prng(seed);
+    for (let round = 0; round < 2000; round++) {
+      const source = mutate(random, latin1(utf8(JSON.stringify(randomJson(random, 8)))), ALPHABET);
+      let parsed: unknown;
+      try {
+        parsed = JSON.parse(text(parseJson(fromLatin1(source), new Budget()).text));
+      } catch (error) {
+        if (!(error instanceof JsonError)) throw error;
+      }
+      expect([source, parsed]).toEqual([source, parseStrictly(fromLatin1(source))]);
     }
-    expect([source, parsed]).toEqual([source, parseStrictly(fromLatin1(source))]);
-  }
-});
+  },
+);
 
 test.each([3, 30, 3000])(
   'a duplicate among %i members keeps the first position and the last value',

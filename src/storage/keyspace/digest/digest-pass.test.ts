@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { ByteWriter } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { LARGE_TYPES, makeLarge } from '#storage/keyspace/testing/large-value.ts';
 import { RandomChanges } from '#storage/keyspace/testing/random-changes.ts';
@@ -88,7 +89,7 @@ test('an undo that replaces a value invalidates its cached digest', () => {
   expect(keyspace.digestOf(...ALL)).toBe(digest);
 });
 
-test.each([1, 2])('a precomputed digest matches the current keys (seed %i)', (seed) => {
+test.each(seeds(2))('a precomputed digest matches the current keys (seed %i)', (seed) => {
   const random = new Prng(seed);
   const driver = new Driver('primary');
   const { keyspace } = driver;

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import { Hazards } from './hazards.ts';
 
 test('W2: a hazard lasts until its batch is committed, regardless of other hazards', () => {
-  for (const seed of [1, 2, 3]) {
+  for (const seed of seeds(3)) {
     const random = new Prng(seed);
     const hazards = new Hazards();
     const model = new Map<number, number>();

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
+import { seeds } from '#base/testing/seeds.ts';
 import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
 import { testArena } from '#storage/data/testing/arena.ts';
 import { ExpiryHeap } from './expiry-heap.ts';
 
 test('the top is always the earliest time, and every record stores its heap position', () => {
-  for (const seed of [1, 2]) {
+  for (const seed of seeds(2)) {
     const random = new Prng(seed);
     const arena = testArena();
     const heap = new ExpiryHeap(arena);
