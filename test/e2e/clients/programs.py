@@ -147,7 +147,8 @@ class News:
         rounds.expect(self.pairs)
 
     def publish(self, node):
-        client = connect(node)
+        # A connection pool would replace a closed connection without an error.
+        client = connect(node, single_connection_client=True)
         for n in until_the_end():
             if tried(lambda: client.publish(self.CHANNEL, f"{node.name} {n}")) is None:
                 self.broken.add(("publisher", node.name))
