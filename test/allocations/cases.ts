@@ -8,6 +8,8 @@ export interface AllocationCase {
   readonly accessString?: string;
   /** Selects the commands of this engine version instead of those of 7.2. */
   readonly engineVersion?: '7.3';
+  /** A change capture records all keys, and its stream is small enough to be trimmed all the time. */
+  readonly isCaptured?: true;
   readonly before: readonly (readonly string[])[];
   /** Returns the arguments of command number `i`. */
   readonly command: (i: number) => readonly string[];
@@ -178,6 +180,13 @@ export const CASES: readonly AllocationCase[] = [
     engineVersion: '7.3',
     before: [START_HOTKEYS],
     command: (i) => ['GET', key(i)],
+    maxBytes: TIMES,
+  },
+  {
+    name: 'SET with a change capture',
+    isCaptured: true,
+    before: [],
+    command: (i) => ['SET', key(i), VALUE],
     maxBytes: TIMES,
   },
 ];

@@ -48,9 +48,27 @@ function concat(parts: readonly Uint8Array[]): Uint8Array {
   return new Uint8Array(parts.flatMap((part) => [...part]));
 }
 
+function startCapture(host: TestHost): void {
+  const { member, keyspace } = host;
+  const filter = { name: 'all', prefixes: [], ops: [], values: 'New', partitions: 1 } as const;
+  void member.propose({
+    revision: member.users.revision + 1,
+    users: [OPEN_USER],
+    parameters: {},
+    captures: [{ ...filter, groups: [], maxBytes: 2 ** 20, maxValueBytes: 1024, whenFull: 'Gap' }],
+  });
+  for (let ticks = 0; keyspace.captures.active.at(0)?.streams[0].isCurrent !== true; ticks++) {
+    invariant(ticks < 100, 'the stream starts');
+    host.nowMs += 100;
+    member.tick();
+    member.commit();
+  }
+}
+
 function measure({
   accessString = OPEN_USER.accessString,
   engineVersion,
+  isCaptured,
   before,
   command,
 }: (typeof CASES)[number]): number {
@@ -59,6 +77,7 @@ function measure({
   const sink = new Sink(1);
   const commands = engineVersion && new CommandIndex(admittedCommands(false, engineVersion));
   const host = new TestHost([{ ...OPEN_USER, accessString }], commands);
+  if (isCaptured) startCapture(host);
   host.stopIntercepting();
   const session = new RealSession(sink, host.serving);
   const prepared = concat(before.map((words) => request(...words)));
@@ -79,6 +98,8 @@ function measure({
     invariant(sink.bytes > bytesBefore, 'replies came');
     if (round >= WARM_ROUNDS) best = Math.min(best, each);
   }
+  const events = host.keyspace.captures.active.at(0)?.name.events ?? 0;
+  invariant(!isCaptured || events >= ROUNDS * COMMANDS_EACH, 'the commands caused events');
   return best;
 }
 
