@@ -48,3 +48,13 @@ test('more shards are recommended above 70%, fewer if those would be at most hal
     }
   }
 });
+
+test('the memory that change captures reserve is not free', () => {
+  const captured = (...used: number[]) =>
+    filled(...used).map((one) => ({ ...one, reservedBytes: 500 * MIB }));
+  expect(whyTooFew(captured(200, 200), 1)).toBe('');
+  expect(whyTooFew(captured(200, 201), 1)).toContain('1 shards have room for 400Mi');
+  expect(whyTooSmall(captured(301), 1000 * MIB)).toContain('801Mi');
+  expect(wantedShards(captured(350, 350))).toBe(2);
+  expect(wantedShards(captured(351, 350))).toBe(3);
+});

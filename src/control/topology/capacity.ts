@@ -6,7 +6,7 @@ import type { MemberStatus } from '#protocol/admin/wire.ts';
 
 type Fill = Pick<
   MemberStatus,
-  'memoryBytes' | 'maxmemoryBytes' | 'maxResidentBytes' | 'ineligibleBytes'
+  'memoryBytes' | 'reservedBytes' | 'maxmemoryBytes' | 'maxResidentBytes' | 'ineligibleBytes'
 >;
 
 const MAX_FILLED = 0.8;
@@ -47,7 +47,7 @@ export function whyTooSmallForIneligible(
 
 /** Returns why a shard's data does not fit into members with this `maxmemory`, or '' if all data fits. */
 export function whyTooSmall(members: readonly Fill[], maxmemoryBytes: number): string {
-  const used = Math.max(0, ...members.map(({ memoryBytes }) => memoryBytes));
+  const used = Math.max(0, ...members.map((one) => one.memoryBytes + (one.reservedBytes ?? 0)));
   const capacity = Math.floor(maxmemoryBytes * MAX_FILLED);
   if (used <= capacity) return '';
   const ofIt = `${MAX_FILLED * 100} % of maxmemory, ${mib(maxmemoryBytes)}`;
@@ -66,8 +66,9 @@ export function wantedShards(primaries: readonly Fill[]): number {
   return Math.max(more, Math.min(fewer, primaries.length));
 }
 
+/** Each shard reserves memory for change captures, so that memory is not divided among the shards. */
 function sumOf(primaries: readonly Fill[]): { readonly used: number; readonly least: number } {
-  const limits = primaries.map(({ maxmemoryBytes }) => maxmemoryBytes);
+  const limits = primaries.map((one) => Math.max(0, one.maxmemoryBytes - (one.reservedBytes ?? 0)));
   return {
     used: primaries.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0),
     least: limits.length === 0 ? 0 : Math.min(...limits),

@@ -152,7 +152,7 @@ export const METRICS = {
   },
   memoryUsedBytes: {
     type: 'gauge',
-    help: 'Memory used by keys, values and their index. With data tiering, it includes tier_cold_bytes.',
+    help: 'Memory used by keys, values and their index, or reserved by the change captures of a primary. With data tiering, it includes tier_cold_bytes.',
   },
   maxmemoryBytes: { type: 'gauge', help: 'Limit of memory_used_bytes; 0 means no limit.' },
   memoryFragmentationRatio: {

@@ -46,6 +46,7 @@ const STATUS: MemberStatus = {
   keys: 0,
   memoryBytes: 0,
   isBuildingIndexes: false,
+  reservedBytes: 0,
   searchIndexBytes: 0,
   maxmemoryBytes: 0,
   maxResidentBytes: 0,

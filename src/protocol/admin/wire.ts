@@ -79,6 +79,8 @@ export interface MemberStatus {
   /** The number of these keys that are in databases other than 0. */
   readonly furtherKeys?: number;
   readonly memoryBytes: number;
+  /** The part of `maxmemory` that a primary's change captures have reserved beyond {@link memoryBytes}. */
+  readonly reservedBytes?: number;
   /** Search indexes are being built, as after a restart, so {@link memoryBytes} will still grow. */
   readonly isBuildingIndexes?: boolean;
   /** The part of {@link memoryBytes} that search indexes take. Earlier versions omit this field. */

@@ -57,7 +57,7 @@ const ROLES = ['primary', 'replica', 'log', 'unformed'] as const;
 export function sampleOf(sources: SampleSources): MetricsSample {
   const { member, clients, io } = sources;
   const raft = member?.raft;
-  const used = member?.keyspace.memoryBytes ?? 0;
+  const used = member ? member.keyspace.memoryBytes + member.keyspace.captures.unusedBytes : 0;
   const maxmemoryBytes = member?.host.settings.maxmemoryBytes ?? sources.maxmemoryBytes;
   const newest = member?.snapshots.newest ?? null;
   const search = member?.host.search.totals();
