@@ -58,3 +58,15 @@ test('the memory that change captures reserve is not free', () => {
   expect(wantedShards(captured(350, 350))).toBe(2);
   expect(wantedShards(captured(351, 350))).toBe(3);
 });
+
+test('with data tiering, only data that is known not to spill asks for more shards', () => {
+  const tiered = (measured: number) =>
+    filled(300, 300).map((one) => ({
+      ...one,
+      maxResidentBytes: 200 * MIB,
+      ineligibleBytes: 190 * MIB,
+      measuredIneligibleBytes: measured * MIB,
+    }));
+  expect(wantedShards(tiered(0))).toBe(2);
+  expect(wantedShards(tiered(190))).toBe(3);
+});

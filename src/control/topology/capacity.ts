@@ -4,9 +4,14 @@
  */
 import type { MemberStatus } from '#protocol/admin/wire.ts';
 
-type Fill = Pick<
+export type Fill = Pick<
   MemberStatus,
-  'memoryBytes' | 'reservedBytes' | 'maxmemoryBytes' | 'maxResidentBytes' | 'ineligibleBytes'
+  | 'memoryBytes'
+  | 'reservedBytes'
+  | 'maxmemoryBytes'
+  | 'maxResidentBytes'
+  | 'ineligibleBytes'
+  | 'measuredIneligibleBytes'
 >;
 
 const MAX_FILLED = 0.8;
@@ -59,11 +64,26 @@ export function whyTooSmall(members: readonly Fill[], maxmemoryBytes: number): s
  * and after scaling to it.
  */
 export function wantedShards(primaries: readonly Fill[]): number {
-  const { used, least } = sumOf(primaries);
-  if (least === 0) return primaries.length;
-  const more = Math.ceil(used / (least * FULL));
-  const fewer = Math.max(1, Math.ceil(used / (least * HALF_FULL)));
+  if (sumOf(primaries).least === 0) return primaries.length;
+  const more = Math.ceil(shardsFilled(primaries, FULL));
+  const fewer = Math.max(1, Math.ceil(shardsFilled(primaries, HALF_FULL)));
   return Math.max(more, Math.min(fewer, primaries.length));
+}
+
+/** Returns the used fraction of the shards' memory; 0 if it is unlimited. */
+export function usageOf(primaries: readonly Fill[]): number {
+  return shardsFilled(primaries, 1) / primaries.length;
+}
+
+/** Returns how many shards the data fills to `share`. With data tiering, either of two limits can be reached first. */
+function shardsFilled(primaries: readonly Fill[], share: number): number {
+  const { used, least } = sumOf(primaries);
+  const ineligible = primaries.reduce((sum, one) => sum + (one.measuredIneligibleBytes ?? 0), 0);
+  const resident = Math.min(...primaries.map(({ maxResidentBytes = 0 }) => maxResidentBytes));
+  return Math.max(
+    least === 0 ? 0 : used / (least * share),
+    resident === 0 ? 0 : ineligible / (resident * share),
+  );
 }
 
 /** Each shard reserves memory for change captures, so that memory is not divided among the shards. */

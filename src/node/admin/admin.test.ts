@@ -51,6 +51,7 @@ const STATUS: MemberStatus = {
   maxmemoryBytes: 0,
   maxResidentBytes: 0,
   ineligibleBytes: 0,
+  measuredIneligibleBytes: 0,
   clientHost: 'shop-0001-001',
   external: { listenPort: 0, error: '', certifiedNames: [], address: null },
   certificates: { clientNotAfter: '', peerNotAfter: '' },

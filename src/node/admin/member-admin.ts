@@ -169,6 +169,7 @@ export class MemberAdmin implements AdminHandler {
       searchIndexBytes: member?.keyspace.searchIndexBytes ?? 0,
       maxmemoryBytes: node.maxmemoryBytes,
       maxResidentBytes: tier?.limitBytes ?? 0,
+      measuredIneligibleBytes: tier?.ineligibleBytes ?? 0,
       ineligibleBytes:
         tier === undefined ? 0 : (tier.coldKeys > 0 && tier.ineligibleBytes) || tier.hotBytes,
       clientHost: node.clientHost,

@@ -93,6 +93,8 @@ export interface MemberStatus {
   readonly maxResidentBytes?: number;
   /** The memory that cannot spill; 0 without data tiering. Until spills have measured it, all resident data counts. */
   readonly ineligibleBytes?: number;
+  /** The same, but 0 until spills have measured it. Earlier versions omit this field. */
+  readonly measuredIneligibleBytes?: number;
   /** The host name advertised to clients; '' if the member is not advertised. */
   readonly clientHost?: string;
   /** Versions without external access omit it. */
