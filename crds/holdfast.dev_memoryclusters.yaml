@@ -1414,6 +1414,18 @@ spec:
                                   type: string
                                   maxLength: 253
                                   pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                autoscaling:
+                  description: Adds shards when the data exceeds 70% of the total maxmemory. numShards is then the minimum, and must be at least 2.
+                  type: object
+                  required:
+                    - maxShards
+                  properties:
+                    maxShards:
+                      description: The highest number of shards. A value below the current number removes shards.
+                      type: integer
+                      format: int64
+                      minimum: 2
+                      maximum: 500
                 changeCaptures:
                   description: Durable feeds of changes, which clients read as streams. They require durability sync.
                   type: array
@@ -2044,6 +2056,15 @@ spec:
                 - rule: "!has(self.follow) || !has(self.follow.redis) || (!has(self.restoreFrom) && (has(self.snapshotName) ? self.snapshotName : '') == '')"
                   message: follow.redis cannot be combined with restoreFrom or snapshotName
                   fieldPath: .follow
+                - rule: "!has(self.autoscaling) || self.numShards >= 2"
+                  message: autoscaling requires numShards of at least 2, because a second shard removes the primary Service and the Sentinel port
+                  fieldPath: .numShards
+                - rule: "!has(self.autoscaling) || self.autoscaling.maxShards >= self.numShards"
+                  message: autoscaling.maxShards must be at least numShards
+                  fieldPath: .autoscaling.maxShards
+                - rule: "!has(self.autoscaling) || self.autoscaling.maxShards * (self.numReplicasPerShard + 1) <= 500"
+                  message: autoscaling.maxShards × (numReplicasPerShard + 1) must be at most 500
+                  fieldPath: .autoscaling.maxShards
                 - rule: "!has(self.dataTiering) || (!quantity(self.dataTiering.capacity).isLessThan(quantity('1Gi')) && !quantity(self.dataTiering.capacity).isGreaterThan(quantity('256Gi')))"
                   message: dataTiering.capacity must be between 1Gi and 256Gi
                   fieldPath: .dataTiering.capacity
@@ -2565,6 +2586,27 @@ spec:
                     begun:
                       description: Whether the change has started. A started change continues outside the maintenance window.
                       type: boolean
+                autoscaling:
+                  description: The state of shard autoscaling.
+                  type: object
+                  required:
+                    - targetShards
+                  properties:
+                    targetShards:
+                      description: The number of shards that applies unless numShards is higher.
+                      type: integer
+                      format: int64
+                      minimum: 0
+                    highUsageSince:
+                      description: The time since which the data has needed more shards.
+                      type: string
+                      maxLength: 64
+                      format: date-time
+                    lastReshardedAt:
+                      description: The end of the last resharding.
+                      type: string
+                      maxLength: 64
+                      format: date-time
                 pointInTimeRecovery:
                   description: The restorable times. They are updated every 30 seconds.
                   type: object

@@ -9,6 +9,7 @@ import { archiveSettings } from './point-in-time.ts';
 
 /** For each field path, a function that returns whether the field is set but has no effect. */
 const INACTIVE: Readonly<Record<string, (spec: MemoryClusterSpec) => boolean>> = {
+  autoscaling: (spec) => spec.autoscaling !== undefined && evictsAllKeys(spec.parameters),
   subnetGroupName: (spec) => spec.subnetGroupName !== '' && spec.topology.zones.length > 0,
   snapshotRetentionLimit: (spec) => spec.snapshotRetentionLimit > 0 && !hasLocation(spec.backups),
   snapshotWindow: (spec) =>
@@ -20,6 +21,11 @@ const INACTIVE: Readonly<Record<string, (spec: MemoryClusterSpec) => boolean>> =
   pointInTimeRecovery: (spec) => archiveSettings(spec) !== null && !hasLocation(spec.backups),
   finalSnapshotName: (spec) => spec.finalSnapshotName !== '' && !hasLocation(spec.backups),
 };
+
+/** With an `allkeys-*` policy, full memory is normal. */
+export function evictsAllKeys(parameters: Readonly<Partial<Record<string, string>>>): boolean {
+  return parameters['maxmemory-policy']?.startsWith('allkeys-') ?? false;
+}
 
 function makesSnapshots({ snapshotRetentionLimit, backups }: MemoryClusterSpec): boolean {
   return snapshotRetentionLimit > 0 && hasLocation(backups);

@@ -2,6 +2,7 @@
  * Defines the validation rules of MemoryCluster, each as CEL for the API server and as an equivalent function. The rule
  * IDs (S1, S2, …) are defined in this file and appear in validation errors.
  */
+import { MIN_AUTOSCALED_SHARDS } from './autoscaling/spec.ts';
 import { locationCount, locationCountCel, oneLocationRule } from './backups.ts';
 import { changeCaptureRules } from './capture/rules.ts';
 import { externalRules } from './external.ts';
@@ -98,6 +99,35 @@ function isOneOrigin({
     ? manifest !== '' && locations === 1
     : manifest === '' && locations === 0;
 }
+
+const autoscalingRules: readonly Rule<MemoryClusterSpec>[] = [
+  rule({
+    id: 'S27',
+    name: 'AutoscalingMinimum',
+    field: 'numShards',
+    cel: `!has(self.autoscaling) || self.numShards >= ${MIN_AUTOSCALED_SHARDS}`,
+    message:
+      'autoscaling requires numShards of at least 2, because a second shard removes the primary Service and the Sentinel port',
+    check: (self) => self.autoscaling === undefined || self.numShards >= MIN_AUTOSCALED_SHARDS,
+  }),
+  rule({
+    id: 'S27',
+    name: 'AutoscalingMaximum',
+    field: 'autoscaling.maxShards',
+    cel: '!has(self.autoscaling) || self.autoscaling.maxShards >= self.numShards',
+    message: 'autoscaling.maxShards must be at least numShards',
+    check: (self) => (self.autoscaling?.maxShards ?? Infinity) >= self.numShards,
+  }),
+  rule({
+    id: 'S27',
+    name: 'AutoscalingNodeCount',
+    field: 'autoscaling.maxShards',
+    cel: `!has(self.autoscaling) || self.autoscaling.maxShards * (self.numReplicasPerShard + 1) <= ${MAX_DATA_MEMBERS}`,
+    message: `autoscaling.maxShards × (numReplicasPerShard + 1) must be at most ${MAX_DATA_MEMBERS}`,
+    check: (self) =>
+      (self.autoscaling?.maxShards ?? 0) * (self.numReplicasPerShard + 1) <= MAX_DATA_MEMBERS,
+  }),
+];
 
 const stateRules: readonly Rule<MemoryClusterSpec>[] = [
   rule({
@@ -350,6 +380,7 @@ export const memoryClusterRules: readonly Rule<MemoryClusterSpec>[] = [
   ...stateRules,
   ...externalRules,
   ...followRules,
+  ...autoscalingRules,
   ...dataTieringRules,
   ...changeCaptureRules,
   ...transitions,

@@ -6,6 +6,7 @@
  * depend on it. `effective` holds the last accepted values and the operator's one-time choices. If it is lost, the
  * operator derives the image, the resources and the zone policy from the members' StatefulSets.
  */
+import { autoscalingStatus } from './autoscaling/spec.ts';
 import { optionalBackupLocation } from './backups.ts';
 import { followStatus } from './follow/status.ts';
 import { archiveStatus, recoveryPoint } from './point-in-time.ts';
@@ -254,6 +255,7 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
       'Whether the change has started. A started change continues outside the maintenance window.',
     ),
   }),
+  autoscaling: autoscalingStatus,
   pointInTimeRecovery: archiveStatus,
   follow: followStatus,
   suspendRequestedAt: timestamp(

@@ -2,6 +2,7 @@
  * Declares every field of the MemoryCluster spec. A field with the same meaning as in the MemoryDB API uses that API's
  * name in camelCase. The validation rules are in memorycluster-rules.ts, and the status is in memorycluster-status.ts.
  */
+import { autoscaling } from './autoscaling/spec.ts';
 import { ENGINE_VERSIONS } from '#base/engine-version.ts';
 import { backupPods } from './backup-pods.ts';
 import { backupLocation } from './backups.ts';
@@ -491,6 +492,7 @@ export const memoryClusterSpec = object('The desired state of the cluster.', {
   ...memberLimitFields,
   ...backupFields,
   follow,
+  autoscaling,
   changeCaptures,
   ...podFields,
   ...accessFields,

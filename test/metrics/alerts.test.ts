@@ -12,6 +12,7 @@ import { parseAllDocuments } from 'yaml';
 import { RELEASE_NAMESPACE } from '#monitoring/alerts/operator.ts';
 import { ALERTS, ruleGroups } from '#monitoring/alerts/render.ts';
 import { ARCHIVE_SCENARIOS } from './archive-scenarios.ts';
+import { AUTOSCALING_SCENARIOS } from './autoscaling-scenarios.ts';
 import { CAPTURE_SCENARIOS, SLOW_GROUP_SCENARIO } from './capture-scenarios.ts';
 import { FOLLOWING_SCENARIOS } from './following-scenarios.ts';
 import { DAY_SECONDS, GB, healthy, type Labels, SYSTEM } from './healthy-series.ts';
@@ -399,6 +400,7 @@ const SCENARIOS: readonly Scenario[] = [
     fires: { '2h': [], '1d': [] },
   },
   ...ARCHIVE_SCENARIOS,
+  ...AUTOSCALING_SCENARIOS,
   ...CAPTURE_SCENARIOS,
   ...FOLLOWING_SCENARIOS,
   ...PLACEMENT_SCENARIOS,

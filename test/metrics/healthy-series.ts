@@ -54,6 +54,7 @@ export function healthy(namespace: string): Record<string, { labels: Labels; val
   }
   add('operator_memorycluster_backup_healthy', cluster, 1);
   add('operator_memorycluster_restartable', cluster, 1);
+  add('operator_memorycluster_scaling_limited', cluster, 0);
   add('operator_is_leader', { namespace: SYSTEM, pod: namespace }, namespace === 'app' ? 1 : 0);
   return series;
 }

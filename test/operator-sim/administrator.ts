@@ -3,6 +3,7 @@ import { ApiError } from '#kube/errors.ts';
 import { fieldAt, type KubeObject, stringAt } from '#kube/object.ts';
 import { OLD_IMAGE } from './database/member.ts';
 import { FOLLOWED } from './database/shard.ts';
+import { MAX_SHARDS } from './growth.ts';
 import { CLASSES, conditionOf } from './kubernetes/pods.ts';
 import { isDeleted, merged } from './kubernetes/store.ts';
 import { chance, pick, randomHex } from './platform/platform.ts';
@@ -24,7 +25,7 @@ export class Administrator {
   readonly #world: World;
   #hasLostStatus = false;
 
-  constructor(world: World) {
+  constructor(world: World, isAutoscaled: boolean) {
     this.#world = world;
     this.good = {
       numShards: pick([1, 1, 2]),
@@ -40,6 +41,7 @@ export class Administrator {
       ...(chance(0.1) && { pointInTimeRecovery: { retentionDays: 1 } }),
       ...(this.seed === MANIFEST && { restoreFrom: { backups: BACKUPS, manifest: MANIFEST } }),
       ...(this.seed === FOLLOWED && { follow: { archive: { clusterName: 'source' } } }),
+      ...(isAutoscaled && { numShards: 2, autoscaling: { maxShards: MAX_SHARDS } }),
     };
     this.applied = this.good;
     world.store.listeners.add((before, after) => {
@@ -101,6 +103,11 @@ export class Administrator {
     const shards = shardsWithData(world);
     if (isServed(world) && shards[0].log.following.isFollowing)
       this.good = { ...this.good, numShards: shards.length };
+    const [, kept] = /set numShards to (\d+)/.exec(message) ?? [];
+    if (kept !== undefined) this.good = { ...this.good, numShards: Number(kept) };
+    // The data has grown into memory that was added by mistake.
+    if (/limits.memory stays.* of data/.test(message) && 'autoscaling' in this.good)
+      this.good = { ...this.good, resources: fieldAt(cluster, 'status', 'effective', 'resources') };
     const [, adoptClusterId] = /adoptClusterId to ([-\w]+)/.exec(message) ?? [];
     if (adoptClusterId !== undefined)
       this.good = merged(this.good, { storage: { adoptClusterId } });

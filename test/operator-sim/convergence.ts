@@ -7,6 +7,7 @@ import {
   numberAt,
   stringAt,
 } from '#kube/object.ts';
+import { neededShards } from './growth.ts';
 import { conditionOf, mounted } from './kubernetes/pods.ts';
 import { isDeleted } from './kubernetes/store.ts';
 import { RETIRED } from './rules.ts';
@@ -46,11 +47,21 @@ function lostObject(world: World, cluster: KubeObject): string {
   return '';
 }
 
-function shapeDifference(world: World, { spec }: KubeObject): string {
+function hasWantedShards(world: World, cluster: KubeObject): boolean {
+  const shards = shardsWithData(world);
+  const minimum = numberAt(cluster, 'spec', 'numShards');
+  const maximum = numberAt(cluster, 'spec', 'autoscaling', 'maxShards');
+  if (maximum === 0 || shards[0].log.following.isFollowing) return shards.length === minimum;
+  const needed = neededShards(numberAt(cluster, 'status', 'effective', 'maxmemoryBytes'));
+  return shards.length >= Math.max(minimum, needed) && shards.length <= maximum;
+}
+
+function shapeDifference(world: World, cluster: KubeObject): string {
+  const { spec } = cluster;
   const { store } = world;
   const shards = shardsWithData(world);
   if (!isServed(world)) return 'a slot has no primary';
-  if (shards.length !== numberAt(spec, 'numShards')) return 'the number of shards differs';
+  if (!hasWantedShards(world, cluster)) return 'the number of shards differs';
   for (const shard of shards) {
     const { voters, learners, settings } = shard.log;
     if (shard.open().length < Math.max(3, voters.length) || learners.length > 0)

@@ -14,6 +14,7 @@ const { values, positionals } = parseArgs({
     seconds: { type: 'string', default: 'Infinity' },
     mutant: { type: 'string', default: '' },
     without: { type: 'string', default: '' },
+    autoscaling: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
   },
 });
@@ -44,7 +45,7 @@ console.log(`first seed: ${seeds[0]}`);
 // An interrupted run still prints its totals.
 process.once('SIGINT', () => seeds.splice(0));
 for (const seed of seeds) {
-  const { violations, trace, ticks } = await runSeed(seed);
+  const { violations, trace, ticks } = await runSeed(seed, values.autoscaling);
   if (values.trace) console.log(trace.join('\n'));
   for (const [rule, message] of violations)
     console.log(`seed ${seed} violates ${rule}: ${message}`);

@@ -3,7 +3,9 @@ import { Prng } from '#base/prng.ts';
 import { listAt, stringAt } from '#kube/object.ts';
 import { Administrator } from './administrator.ts';
 import { difference } from './convergence.ts';
+import { data, INITIAL_SLOT_BYTES } from './database/member.ts';
 import { Faults } from './faults.ts';
+import { Growth } from './growth.ts';
 import { conditionOf } from './kubernetes/pods.ts';
 import { CLAIM, isDeleted } from './kubernetes/store.ts';
 import { chance, platform } from './platform/platform.ts';
@@ -15,10 +17,12 @@ const IDLE_MS = 80_000;
 /** Longer than the operator's longest retry delay and a CA rotation's overlap. */
 const PATIENCE_MS = 900_000;
 
-export async function runSeed(seed: number): Promise<World> {
+export async function runSeed(seed: number, isAutoscaled: boolean): Promise<World> {
   Object.assign(platform, { elapsedMs: 0, random: new Prng(seed) });
+  data.slotBytes = INITIAL_SLOT_BYTES;
   const world = new World();
-  const administrator = new Administrator(world);
+  const growth = isAutoscaled ? new Growth(world) : null;
+  const administrator = new Administrator(world, isAutoscaled);
   const rules = new Rules(world, administrator.seed);
   const faults = new Faults(world, administrator, rules);
   const wait = async (most: number) => {
@@ -27,6 +31,7 @@ export async function runSeed(seed: number): Promise<World> {
   if (chance(0.15)) await wait(8);
   else await world.settle(IDLE_MS, () => conditionOf(world.cluster, 'Ready')?.status === 'True');
   for (let left = 3 + platform.random.below(7); left > 0 && world.violations.size === 0; left--) {
+    if (growth !== null && (left === 1 || chance(0.4))) growth.grow();
     faults.inject();
     if (chance(0.8)) await wait(chance(0.5) ? 1 : 8);
     else if ((await world.settle(IDLE_MS)) && world.violations.size === 0) rules.checkIdle();

@@ -13,7 +13,18 @@ test(`the operator keeps its rules under generated mistakes (SEED=${SEED})`, asy
   expect(output).toMatch(/^first seed: \d+\n[1-9]\d* seeds, 0 with violations/);
 }, 300_000);
 
-const NEWER_FIELDS = ['maxConnections', 'electionTimeoutMs', 'maxStallMs', 'changeCaptures'];
+test(`an autoscaled cluster grows under generated mistakes (SEED=${SEED})`, async () => {
+  const output = await simulate('--autoscaling', '--seed', SEED, '--seeds', 20, '--seconds', 20);
+  expect(output).toMatch(/^first seed: \d+\n[1-9]\d* seeds, 0 with violations/);
+}, 300_000);
+
+const NEWER_FIELDS = [
+  'maxConnections',
+  'electionTimeoutMs',
+  'maxStallMs',
+  'changeCaptures',
+  'autoscaling',
+];
 
 test('NEWER_FIELDS has every field that would change the runs of the seeds below', () => {
   expect(fieldNames.difference(new Set(NEWER_FIELDS)).size).toBe(50);

@@ -258,6 +258,15 @@ groups:
           summary: Members of {{ $labels.namespace }}/{{ $labels.memorycluster }} would not survive a restart
           description: "A claim is being deleted, or an encryption key is missing. Delete no pod and drain no node. Check the Restartable condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
           runbook: docs/ALERTS.md#holdfastnotrestartable
+      - alert: HoldfastScalingLimited
+        expr: max by (cluster, namespace, memorycluster) (holdfast_operator_memorycluster_scaling_limited) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Autoscaling cannot give {{ $labels.namespace }}/{{ $labels.memorycluster }} more memory
+          description: "The cluster has reached maxShards, one shard is much fuller than the others, or another operation prevents resharding. Check the ScalingLimited condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
+          runbook: docs/ALERTS.md#holdfastscalinglimited
       - alert: HoldfastBackupsFail
         expr: max by (cluster, namespace, memorycluster) (holdfast_operator_memorycluster_backup_healthy) == 0
         for: 1h

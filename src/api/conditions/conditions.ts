@@ -4,6 +4,7 @@
  */
 import type { ConditionValue } from '#api/schema/blocks.ts';
 import { ARCHIVE_HEALTHY } from './archive.ts';
+import { SCALING_LIMITED, SCALING_REFUSALS } from './scaling.ts';
 import { BACKUP_HEALTHY } from './backups.ts';
 import { CAPTURES_HEALTHY } from './captures.ts';
 import { FOLLOWING } from './following.ts';
@@ -129,14 +130,7 @@ export const CLUSTER_CONDITIONS = {
         'The location of the archive in `restoreFrom` is unknown, because neither cluster has `spec.backups`.',
         'Set `restoreFrom.backups`.',
       ],
-      ShardsWait: [
-        '`numShards` was changed, but resharding cannot start yet.',
-        'Wait for the operation in the message. If a member is too old, upgrade the cluster to the newest image.',
-      ],
-      DataTooLarge: [
-        '`numShards`, `resources` or `nodeType` was lowered, and the data does not fit in the remaining memory. With data tiering, this also applies to the data that cannot spill and to the capacity.',
-        'Request more memory or shards, or delete data. The message has the sizes.',
-      ],
+      ...SCALING_REFUSALS,
       ParameterInvalid: [
         'A value in `parameters` is invalid, or an unknown name replaced an applied parameter. The applied value stays.',
         'Correct the value or name in the message. To remove a parameter and add an unknown one, apply two changes.',
@@ -441,6 +435,7 @@ export const CLUSTER_CONDITIONS = {
       ],
     },
   },
+  ScalingLimited: SCALING_LIMITED,
   CPULimited: {
     meaning: 'A CPU limit is set.',
     reasons: {
@@ -475,6 +470,7 @@ export const ONLY_WHILE_TRUE: readonly ClusterConditionType[] = [
   'Reconciling',
   'Stalled',
   'NodesDown',
+  'ScalingLimited',
   'CPULimited',
   'ProtectionIncomplete',
 ];

@@ -3,6 +3,7 @@
  * the samples through the parser, and a Kubernetes test sends them to a real API server as a dry run. Each rejected
  * sample violates exactly one rule.
  */
+import { AUTOSCALING_SAMPLES } from './autoscaling-samples.ts';
 import { FOLLOW_SAMPLES } from './follow-samples.ts';
 import { RECOVERY_SAMPLES } from './recovery-samples.ts';
 import { CAPTURE_SAMPLES } from './capture-samples.ts';
@@ -435,6 +436,7 @@ export const RULE_SAMPLES: readonly RuleSample[] = [
   ...RECOVERY_SAMPLES,
   ...FOLLOW_SAMPLES,
   ...TIERING_SAMPLES,
+  ...AUTOSCALING_SAMPLES,
   ...CAPTURE_SAMPLES,
 ];
 

@@ -16,7 +16,7 @@ export interface ShardsDecision {
   readonly shards: readonly PlannedShard[];
   /** The reason why the requested count is refused; null if it is accepted. */
   readonly refusal: {
-    readonly reason: 'ShardsWait' | 'DataTooLarge';
+    readonly reason: 'ShardsWait' | 'DataTooLarge' | 'AutoscalingRemoved';
     readonly message: string;
   } | null;
 }
@@ -36,9 +36,8 @@ export function decideShards(numShards: number, stored: ObservedShape): ShardsDe
   const records = correctedByMembers(stored);
   const observed = { ...stored, records };
   const asked = planShards(numShards, records);
-  const formed = records.formed.length - records.retiring.size;
+  const count = countOf(records);
   if (records.held.length > 0) {
-    const count = formed + records.held.length;
     const message = `numShards stays ${count} until the record of shard ${truncatedList(records.held)} is rebuilt`;
     return {
       shards: planShards(count, records),
@@ -53,8 +52,17 @@ export function decideShards(numShards: number, stored: ObservedShape): ShardsDe
   }
   const refusal = hasBegun(observed, asked) ? null : evaluate(observed, numShards);
   if (refusal === null) return { shards: asked, refusal };
-  const message = `numShards stays ${formed}: ${refusal.message}`;
-  return { shards: planShards(formed, records), refusal: { ...refusal, message } };
+  const message = `numShards stays ${count}: ${refusal.message}`;
+  return { shards: planShards(count, records), refusal: { ...refusal, message } };
+}
+
+/** Returns the number of shards that are formed or may hold data, without those whose removal is final. */
+export function currentShardCount(observed: ObservedShape): number {
+  return countOf(correctedByMembers(observed));
+}
+
+function countOf({ formed, retiring, held }: ShardRecords): number {
+  return formed.length - retiring.size + held.length;
 }
 
 /** The members' logs take precedence over the stored records. `held` keeps only the shards that have no record. */

@@ -5,6 +5,7 @@ import { parseManifest } from '#api/schema/parse.ts';
 import { fieldAt } from '#kube/object.ts';
 
 const KUBERNETES_FIELDS = [
+  'autoscaling',
   'nodeType',
   'subnetGroupName',
   'securityGroupIds',

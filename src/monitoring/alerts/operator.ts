@@ -32,6 +32,26 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
     },
   },
   {
+    name: 'HoldfastScalingLimited',
+    severity: 'warning',
+    // Longer than the pause after a resharding.
+    for: '15m',
+    expression:
+      'max by (cluster, namespace, memorycluster) (holdfast_operator_memorycluster_scaling_limited) == 1',
+    summary:
+      'Autoscaling cannot give {{ $labels.namespace }}/{{ $labels.memorycluster }} more memory',
+    description:
+      'The cluster has reached maxShards, one shard is much fuller than the others, or another operation prevents resharding. Check the ScalingLimited condition: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}',
+    runbook: {
+      meaning: 'If the data keeps growing, a shard will reject writes.',
+      diagnose: [
+        'Run `kubectl holdfast status <cluster>` for the reason and the usage of each shard.',
+      ],
+      fix: ['Apply the remedy for that [reason](reference/conditions.md#scalinglimited).'],
+      whenToIgnore: 'If the data has stopped growing.',
+    },
+  },
+  {
     name: 'HoldfastBackupsFail',
     severity: 'warning',
     for: '1h',

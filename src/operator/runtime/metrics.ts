@@ -109,6 +109,12 @@ export const METRICS = {
     unit: 'shards',
     labels: ['namespace', 'memorycluster', 'ready'],
   },
+  memorycluster_scaling_limited: {
+    type: 'gauge',
+    help: '1 if the data needs more memory and autoscaling adds no shard, otherwise 0. Absent without autoscaling.',
+    unit: '',
+    labels: ['namespace', 'memorycluster'],
+  },
   memorycluster_wanted_shards: {
     type: 'gauge',
     help:

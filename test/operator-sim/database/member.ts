@@ -14,6 +14,7 @@ import type {
   SwitchoverRequest,
 } from '#protocol/admin/wire.ts';
 import { keyFingerprint } from '#protocol/auth/key-fingerprint.ts';
+import { parseBytes } from '#protocol/config/option.ts';
 import { secretText, type Store } from '../kubernetes/store.ts';
 import { type Credentials, type PodReply, type PodRequest } from '../platform/platform.ts';
 import { count, type Disk, Shard } from './shard.ts';
@@ -58,7 +59,7 @@ export class Member {
     this.disk = disk;
     this.isOld = stringAt(container, 'image') === OLD_IMAGE;
     this.#shards = shards;
-    this.#maxmemoryBytes = Number(args[args.indexOf('--maxmemory') + 1]) || 2 ** 28;
+    this.#maxmemoryBytes = parseBytes(String(args[args.indexOf('--maxmemory') + 1])) || 2 ** 28;
   }
 
   get hasQuorum(): boolean {
@@ -205,7 +206,7 @@ export class Member {
       addressUnit: 8,
       following: applied?.following ?? { epoch: 0, isFollowing: false },
       keys: count(applied?.slots ?? []),
-      memoryBytes: count(applied?.slots ?? []) * SLOT_BYTES,
+      memoryBytes: count(applied?.slots ?? []) * data.slotBytes,
       maxmemoryBytes: this.#maxmemoryBytes,
       maxResidentBytes: 0,
       clientHost: this.#hint?.clientHost ?? '',
@@ -227,7 +228,9 @@ export class Member {
 }
 
 /** Large enough that the operator stores an assignment of the slots. */
-const SLOT_BYTES = 1100;
+export const INITIAL_SLOT_BYTES = 1100;
+/** All slots have the same size. */
+export const data = { slotBytes: INITIAL_SLOT_BYTES };
 
 function serveAsLeader(shard: Shard, path: string, body: unknown): PodReply {
   const { log } = shard;
@@ -261,8 +264,8 @@ function serveAsLeader(shard: Shard, path: string, body: unknown): PodReply {
       return {};
     case '/v1/slot-sizes': {
       const bytes = new Uint16Array(SLOT_COUNT);
-      for (const [first, last] of log.slots) bytes.fill(SLOT_BYTES, first, last + 1);
-      return { bytes: [...bytes], memoryBytes: count(log.slots) * SLOT_BYTES };
+      for (const [first, last] of log.slots) bytes.fill(data.slotBytes, first, last + 1);
+      return { bytes: [...bytes], memoryBytes: count(log.slots) * data.slotBytes };
     }
     case '/v1/retire':
       if (log.slots.length > 0) return 'HasSlots';

@@ -5,6 +5,7 @@
  * class that conflicts with adopted volumes, which are kept as they are. Pure.
  */
 import type { CLUSTER_CONDITIONS, ReasonOf } from '#api/conditions/conditions.ts';
+import { evictsAllKeys } from '#api/inactive.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { LABELS } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
@@ -70,6 +71,8 @@ export interface DesiredState extends ImageDecision {
   readonly resources: { readonly data: ContainerResources; readonly log: ContainerResources };
   /** Includes the shards that are being removed. */
   readonly shards: readonly PlannedShard[];
+  /** The number of shards that are formed or may hold data. */
+  readonly currentShards: number;
   readonly refusals: readonly Refusal[];
   /** True for a new cluster whose spec is rejected: nothing is created. */
   readonly waits: boolean;
@@ -148,6 +151,7 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
     zoneSpread: decideZoneSpread(observed, built, spec),
     resources,
     shards: decision.shards,
+    currentShards: decision.currentShards,
     refusals,
     waits: isNew && refusals.some((one) => !ofVolumes.includes(one) && one.reason !== 'ShardsWait'),
     adopts: isNew && spec.storage.adoptClusterId !== '' && adoptionError === null,
@@ -362,8 +366,7 @@ function whyMemoryCannotChange(
     is,
   );
   if (ofCaptures !== '') return `${stays}: ${ofCaptures}`;
-  const policy = spec.parameters['maxmemory-policy'] ?? '';
-  if (policy.startsWith('allkeys-') && !narrowsUnit(observed, is)) return '';
+  if (evictsAllKeys(spec.parameters) && !narrowsUnit(observed, is)) return '';
   const unmeasured = [...observed.records.keys()].filter(
     (shard) =>
       !fitsNoNode(observed, sets, shard) &&

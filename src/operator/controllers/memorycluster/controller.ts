@@ -2,6 +2,7 @@
  * Reconciles one MemoryCluster: observes, plans, acts, writes the status, and returns the delay until the next
  * reconcile.
  */
+import { evictsAllKeys } from '#api/inactive.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { jittered } from '#service/retry/backoff.ts';
 import { type KubeObject, keyOf } from '#kube/object.ts';
@@ -275,8 +276,7 @@ function shardsWanted({ cluster, members, settings }: Observed, count: number): 
     status?.role === 'primary' && status.lease ? [status] : [],
   );
   if (!cluster.ok || count === 0 || primaries.length !== count) return null;
-  const policy = settings?.parameters['maxmemory-policy'] ?? '';
-  return policy.startsWith('allkeys-') ? count : wantedShards(primaries);
+  return evictsAllKeys(settings?.parameters ?? {}) ? count : wantedShards(primaries);
 }
 
 /** Returns the applied users that come from User resources, without the `default` user that the operator adds. */

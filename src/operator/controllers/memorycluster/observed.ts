@@ -196,6 +196,8 @@ export type EncryptionState = {
 export interface RestoreState {
   /** The backup to restore; null if it is not available. */
   readonly origin: { readonly backups: BackupLocation; readonly manifest: string } | null;
+  /** The number of shards in the backup, if a Snapshot reports it. */
+  readonly shardCount?: number;
   /** Why `origin` is null. */
   readonly problem: string;
   readonly backupJob: ObservedBackupJob;

@@ -27,6 +27,7 @@ import { membershipActions, rebuildEvents } from './membership/membership.ts';
 import { recoveryActions } from './membership/recovery.ts';
 import { objectActions } from './objects.ts';
 import type { Observed } from './observed.ts';
+import { planAutoscaling } from './resharding/autoscaling.ts';
 import { migrationActions } from './resharding/migration.ts';
 import type { UpgradeState } from './rollout/fleet.ts';
 import { planOperations } from './rollout/requested-operations.ts';
@@ -93,6 +94,7 @@ export function plan(observed: Observed, now: string): Plan {
   const rotation = planRotation(view, now);
   const archive = reportArchive(view, now);
   const following = planFollow(view, now);
+  const autoscaling = planAutoscaling(view, rollout, operations, now);
   const status = report(
     {
       view,
@@ -106,12 +108,13 @@ export function plan(observed: Observed, now: string): Plan {
       rotation,
       archive,
       following,
+      autoscaling,
     },
     now,
   );
   const follows = upgrade.image !== view.intent.image;
   const reported = [...statusEvents(observed, status, view), ...expiredWaitEvents(view, now)];
-  const events = [...reported, ...rollout.events];
+  const events = [...reported, ...rollout.events, ...autoscaling.events];
   if (follows) {
     const note = `upgrading members one at a time to the operator's image ${upgrade.image}`;
     events.push({ type: 'Normal', reason: 'ImageChanged', action: 'Rollout', note });
@@ -232,6 +235,7 @@ const EVENT_CONDITIONS: Readonly<Record<string, 'True' | 'False'>> = {
   ArchiveHealthy: 'True',
   Stalled: 'False',
   NodesDown: 'False',
+  ScalingLimited: 'False',
   ProtectionIncomplete: 'False',
 };
 

@@ -4,6 +4,7 @@ import { hasLocation } from '#api/backups.ts';
 import { withDefaultLocation } from '#api/default-location.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import { restoreJobName } from '#api/names.ts';
+import { requestedShards } from '#control/autoscaling/decide.ts';
 import { NO_BACKUP_JOB } from '#operator/controllers/backup-job/backup-jobs.ts';
 import type { BackupJobs } from '#operator/controllers/backup-job/backup-jobs.ts';
 import { parsed } from '#operator/controllers/context.ts';
@@ -32,7 +33,9 @@ export async function observeRestore(
   const hasRemains =
     status?.restore !== undefined && (hasTemporaryBackup || backupJobs.exists(namespace, jobName));
   if (!isRestoredFromBackup(spec) && !(hasServed(status) && hasRemains)) return null;
-  const needsJob = hasServed(status) ? hasTemporaryBackup : records.size < spec.numShards;
+  const needsJob = hasServed(status)
+    ? hasTemporaryBackup
+    : records.size < requestedShards(spec, status?.autoscaling);
   return {
     ...(archiveOrigin(cluster, archivedCluster(tools, cluster)) ?? originOf(env, spec, namespace)),
     backupJob: needsJob ? await backupJobs.observe(namespace, jobName) : NO_BACKUP_JOB,
@@ -55,15 +58,20 @@ function originOf(
   { caches }: ControllerEnv,
   { restoreFrom, snapshotName }: MemoryCluster['spec'],
   namespace: string,
-): Pick<RestoreState, 'origin' | 'problem'> {
+): Pick<RestoreState, 'origin' | 'problem' | 'shardCount'> {
   const name = restoreFrom?.snapshotName ?? snapshotName;
   if (restoreFrom !== undefined && name === '') return { origin: restoreFrom, problem: '' };
   const object = caches.Snapshot.get(`${namespace}/${name}`);
   if (object === undefined) return { origin: null, problem: `Snapshot ${name} not found` };
   const snapshot = parsed('Snapshot', object);
-  const { completedAt, backups, manifest } = (snapshot.ok && snapshot.value.status) || {};
+  const {
+    completedAt,
+    backups,
+    manifest,
+    shards = [],
+  } = (snapshot.ok && snapshot.value.status) || {};
   if (completedAt === undefined || backups === undefined || !hasLocation(backups)) {
     return { origin: null, problem: `Snapshot ${name} is not complete` };
   }
-  return { origin: { backups, manifest: manifest ?? '' }, problem: '' };
+  return { origin: { backups, manifest: manifest ?? '' }, problem: '', shardCount: shards.length };
 }

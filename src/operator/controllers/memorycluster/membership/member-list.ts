@@ -3,6 +3,7 @@
  * decides what happens to members that the spec no longer requires. Pure.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import { requestedShards } from '#control/autoscaling/decide.ts';
 import { controllerOf } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
@@ -51,12 +52,15 @@ function ownClaims(known: Known): readonly KubeObject[] {
 /**
  * Returns the members of `shards`, plus all other existing members.
  *
- * @param shards defaults to the shards that the spec requests, before validation
+ * @param shards defaults to the shards that the spec and autoscaling request, before validation
  */
 export function memberListOf(
   observed: Known,
   spec: MemoryClusterSpec,
-  shards: readonly PlannedShard[] = planShards(spec.numShards, shardRecords(observed)),
+  shards: readonly PlannedShard[] = planShards(
+    requestedShards(spec, observed.previous?.autoscaling),
+    shardRecords(observed),
+  ),
 ): readonly Member[] {
   const { name } = observed.object.metadata;
   const counts = memberCounts(spec);

@@ -6,20 +6,21 @@ import {
   shardRecords,
 } from '#operator/controllers/memorycluster/membership/member-list.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { requestedShards } from '#control/autoscaling/decide.ts';
 import { followingPause } from '#control/topology/following/inputs.ts';
-import { decideShards as decide } from '#control/topology/shard-count.ts';
+import { currentShardCount, decideShards as decide } from '#control/topology/shard-count.ts';
 import type { ShardsDecision } from '#control/topology/shard-count.ts';
 import { isStandalone } from './cluster-mode.ts';
 
 /** @param sets the members' StatefulSets */
 export function decideShards(
   observed: Observed,
-  spec: Pick<MemoryClusterSpec, 'numShards'>,
+  spec: Pick<MemoryClusterSpec, 'numShards' | 'autoscaling'>,
   sets: readonly KubeObject[],
-): ShardsDecision {
+): ShardsDecision & { readonly currentShards: number } {
   const { previous } = observed;
   const going = previous?.shards.filter(({ state }) => state === 'deleting') ?? [];
-  return decide(spec.numShards, {
+  const shape = {
     records: shardRecords(observed),
     members: existingMembers(observed).map((member) => {
       return { ...member, status: observed.members.get(member.name)?.status ?? null };
@@ -28,5 +29,11 @@ export function decideShards(
     blocker:
       followingPause(previous?.follow) ||
       (sets.some(isStandalone) ? 'its members still run in standalone mode' : ''),
-  });
+  };
+  const currentShards = currentShardCount(shape);
+  const count = requestedShards(spec, previous?.autoscaling, currentShards);
+  const decision = { ...decide(count, shape), currentShards };
+  if (spec.autoscaling !== undefined || count === spec.numShards) return decision;
+  const message = `the cluster keeps the ${count} shards that it had with autoscaling: set numShards to ${count}`;
+  return { ...decision, refusal: { reason: 'AutoscalingRemoved', message } };
 }

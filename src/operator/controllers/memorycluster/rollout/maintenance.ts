@@ -5,6 +5,7 @@
  * Some changes do not wait for the window: the update of a failing member, more memory for a full shard, and a change
  * of the serving certificate's Secret or of the cluster mode. Pure.
  */
+import { evictsAllKeys } from '#api/inactive.ts';
 import { listAt, stringAt } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
@@ -75,7 +76,7 @@ function certificateOf(set: KubeObject): string {
 
 /** More memory for a full shard counts as a repair, except with an `allkeys-*` policy, where full memory is normal. */
 function relievesMemory({ context, shards, memory, observed }: ClusterView): boolean {
-  if ((context.spec.parameters['maxmemory-policy'] ?? '').startsWith('allkeys-')) return false;
+  if (evictsAllKeys(context.spec.parameters)) return false;
   const raisesResidentLimit =
     memory.maxResidentBytes > (observed.previous?.effective?.maxResidentBytes ?? 0);
   return shards.some(({ primary }) => {

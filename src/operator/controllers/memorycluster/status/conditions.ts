@@ -9,6 +9,7 @@ import type { ArchiveHealth } from '#control/topology/archive-status.ts';
 import { needsIntervention } from '#control/topology/following/condition.ts';
 import type { FollowPlan } from '#control/topology/following/plan.ts';
 import { describeForeign } from '#control/topology/formation.ts';
+import type { AutoscalingPlan } from '#control/autoscaling/decide.ts';
 import { capturesHealthy } from '#control/capture/condition.ts';
 import {
   aclSynced,
@@ -72,6 +73,7 @@ export interface Findings {
   readonly rotation: RotationPlan;
   readonly archive: ArchiveHealth | null;
   readonly following: FollowPlan;
+  readonly autoscaling: AutoscalingPlan;
 }
 
 export function factsOf(view: ClusterView, { settings, applied }: SettingsPlan): ClusterFacts {
@@ -109,6 +111,7 @@ export function unreadable(observed: Observed): readonly ClusterIntent[] {
 export function evaluateConditions(findings: Findings, now: string): readonly ClusterIntent[] {
   const { view, facts } = findings;
   const quorumHealthy = quorum(facts, now);
+  const { limit } = findings.autoscaling;
   const evaluated: readonly (ClusterIntent | null)[] = [
     accepted(findings),
     ready(findings),
@@ -131,6 +134,12 @@ export function evaluateConditions(findings: Findings, now: string): readonly Cl
     waitingSuspension(findings) ?? withHeldSlots(reconciling(findings), findings),
     stalled(findings, quorumHealthy),
     nodesDown(view.observed.outages),
+    limit && {
+      type: 'ScalingLimited',
+      status: 'True',
+      reason: limit.reason,
+      message: limit.message,
+    },
     cpuLimited(findings),
     protectionIncomplete(view),
   ];

@@ -115,6 +115,10 @@ function expected(
     const value = backup === 'True' ? 1 : 0;
     series.push({ name: 'memorycluster_backup_healthy', labels, value });
   }
+  if (status.autoscaling !== undefined) {
+    const value = conditionOf(status, 'ScalingLimited') === undefined ? 0 : 1;
+    series.push({ name: 'memorycluster_scaling_limited', labels, value });
+  }
   const archive = conditionOf(status, 'ArchiveHealthy');
   if (archive !== undefined && archive.reason !== 'ArchiveStarting') {
     const value = archive.status === 'True' ? 1 : 0;

@@ -88,6 +88,7 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
     ...reportParameterGroup(view, settings),
     certificates: reportCertificates(view, findings.rotation),
     ...pendingUpdates(findings, now),
+    ...(findings.autoscaling.status && { autoscaling: findings.autoscaling.status }),
     ...reportRestore(observed, view.restoration),
     ...(archive?.status === undefined ? {} : { pointInTimeRecovery: archive.status }),
     ...(following.status === undefined ? {} : { follow: following.status }),
