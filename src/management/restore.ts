@@ -121,7 +121,7 @@ async function baseSpec(
   kube: Objects,
   { name: origin, clusterId, spec: knownSpec }: Origin,
   clusters: readonly KubeObject[],
-  { like, aclName }: RestoreRequest,
+  { like, aclName, numShards }: RestoreRequest,
 ): Promise<{ readonly spec: object; readonly note: string }> {
   // Match by ID, because a newer cluster with the same name may admit different users.
   const model =
@@ -131,7 +131,9 @@ async function baseSpec(
         )
       : await findCluster(kube, like);
   if (model !== undefined) {
-    const { spec, leftOut } = inheritance(model['spec']);
+    // With autoscaling, the operator would raise the requested number to that of the backup.
+    const replaced = numShards === undefined ? [] : ['autoscaling'];
+    const { spec, leftOut } = inheritance(model['spec'], replaced);
     const without = leftOut.length === 0 ? '' : `, without ${leftOut.join(', ')}`;
     return { spec, note: `the spec of ${model.metadata.name}${without}` };
   }

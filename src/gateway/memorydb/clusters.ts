@@ -56,6 +56,10 @@ export const CLUSTER_OPERATIONS = {
     // The change would stay pending, and clients of this API would wait for it.
     if (ShardCount !== current.spec.numShards && isFollowing(current.status?.follow))
       throw stateFault(current, 'follows another database: promote it before you reshard it');
+    // `numShards` is then only a minimum, so the request would succeed without an effect.
+    const { targetShards = 0 } = current.status?.autoscaling ?? {};
+    if (input.ShardConfiguration !== undefined && ShardCount < targetShards)
+      throw stateFault(current, 'is autoscaled: lower spec.autoscaling.maxShards to remove shards');
     const spec = await specPatch(call, input, current);
     // MemoryDB applies these changes at once, but the operator would wait for the maintenance window.
     const { nodeType, engine, engineVersion } = current.spec;

@@ -66,6 +66,16 @@ test('a following cluster is available, shows its state in tags, and refuses res
   expect(await outcome(resharding)).toMatch(/InvalidClusterStateFault.*promote it/);
 });
 
+test('an autoscaled cluster refuses a shard count that would have no effect', async () => {
+  const { db, reconcile, stored } = await withShop();
+  await reconcile({ autoscaling: { targetShards: 4 } });
+  const reshard = (ShardCount: number) =>
+    db.updateCluster({ ClusterName, ShardConfiguration: { ShardCount } });
+  expect(await outcome(reshard(3))).toMatch(/InvalidClusterStateFault.*maxShards/);
+  await reshard(5);
+  expect(await stored()).toMatchObject({ spec: { numShards: 5 } });
+});
+
 test('a return to the old node type withdraws a volume size that has not taken effect', async () => {
   const { db, reconcile, stored } = await withShop();
   const { spec } = await stored();

@@ -293,7 +293,7 @@ function withoutSymptomRemedies(
 }
 
 /** Conditions that report a problem when they are true. */
-const WARNINGS = ['CPULimited', 'ProtectionIncomplete'];
+const WARNINGS = ['ScalingLimited', 'CPULimited', 'ProtectionIncomplete'];
 
 function adviceOf(conditions: readonly ConditionValue[]): readonly Finding[] {
   // An unschedulable pod may request too much memory by mistake. Do not advise a volume to match: it cannot shrink.

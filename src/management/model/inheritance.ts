@@ -26,10 +26,11 @@ export interface Inheritance {
   readonly leftOut: readonly string[];
 }
 
-export function inheritance(from: unknown): Inheritance {
+/** @param replaced further fields to omit */
+export function inheritance(from: unknown, replaced: readonly string[] = []): Inheritance {
   const spec = isRecord(from) ? structuredClone(from) : {};
   const leftOut: string[] = [];
-  for (const field of NOT_INHERITED) {
+  for (const field of [...NOT_INHERITED, ...replaced]) {
     const path = field.split('.');
     const name = path.pop() ?? '';
     const holder = fieldAt(spec, ...path);

@@ -14,7 +14,11 @@ const SIZE = [...COUNTS, 'resources.limits.memory', 'storage.size'];
 
 export const SCALE_LAYOUT: Layout = {
   essentials: SIZE,
-  sections: { 'Node type and CPU': ['nodeType', 'resources'], 'Data tiering': ['dataTiering'] },
+  sections: {
+    Autoscaling: ['autoscaling'],
+    'Node type and CPU': ['nodeType', 'resources'],
+    'Data tiering': ['dataTiering'],
+  },
 };
 
 export const RESTORE_LAYOUT: Layout = {
@@ -43,6 +47,7 @@ export const LAYOUTS: Readonly<Record<Kind, Layout>> = {
       'transactionLog',
       'storage',
     ],
+    Autoscaling: ['autoscaling'],
     'Data tiering': ['dataTiering'],
     Backups: [
       'snapshotRetentionLimit',

@@ -30,6 +30,11 @@ const RISKS: Readonly<Partial<Record<Kind, readonly Risk[]>>> = {
     ['suspend', becomes(true), 'All members stop, and clients cannot connect.'],
     ['paused', becomes(true), 'The operator stops changing and repairing the cluster.'],
     ['numShards', mayShrink, 'Shards are removed. Their keys must fit in the remaining shards.'],
+    [
+      'autoscaling.maxShards',
+      (before, after) => after !== undefined && mayShrink(before, after),
+      'Any shards above this number are removed.',
+    ],
     ['numReplicasPerShard', mayShrink, 'Replicas are removed, and their clients disconnect.'],
     ['transactionLog.copies', mayShrink, 'With fewer log copies, a shard survives fewer failures.'],
     ['resources.limits.memory', mayShrink, 'Members restart. The data must fit in the new memory.'],
