@@ -79,6 +79,8 @@ export interface LocalClusterOptions {
   readonly tokenTrust?: TokenTrust;
   /** Node options in addition to those from the manifest. */
   readonly nodeOptions?: Partial<Options>;
+  /** Returns the zone that a member reports, for tests. */
+  readonly zoneOf?: (member: string) => string;
   /** The entry file of another build's member, for benchmarks that compare builds. */
   readonly memberProgram?: string | undefined;
   /**
@@ -281,6 +283,7 @@ export class LocalCluster {
       files: this.#files,
       clusterId: state.now.clusterId,
       nodeOptions,
+      zoneOf: this.#options.zoneOf,
       memberProgram: this.#options.memberProgram,
       onEvent: (event) => onEvent?.(event),
     });

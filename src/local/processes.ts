@@ -42,6 +42,7 @@ export interface ProcessesOptions {
   readonly files: ClusterFiles;
   readonly clusterId: string;
   readonly nodeOptions: Partial<Options>;
+  readonly zoneOf: ((member: string) => string) | undefined;
   readonly memberProgram: string | undefined;
   readonly onEvent: (event: ProcessEvent) => void;
 }
@@ -74,7 +75,8 @@ export class Processes {
     const { definition, files, clusterId, nodeOptions, memberProgram, onEvent } = this.#options;
     const logFile = files.member(name).log;
     const member = { name, shard, kind, ordinal, ports, logFile };
-    const command = memberCommand(definition, member, files, nodeOptions, memberProgram);
+    const extra = { zone: this.#options.zoneOf?.(name) ?? '', ...nodeOptions };
+    const command = memberCommand(definition, member, files, extra, memberProgram);
     const process = new SupervisedProcess({ name, ...command, logFile, onEvent });
     const client = new NodeClient({
       host: LOOPBACK,

@@ -94,6 +94,8 @@ export interface NodePort {
   readonly commands: CommandIndex;
   /** The server name and version that HELLO, INFO and LOLWUT report. */
   readonly engine: EngineIdentity;
+  /** The availability zone; '' if it is unknown. */
+  readonly zone: string;
   /** False in standalone mode, in which clients see a single Redis without slots. */
   readonly clusterMode: boolean;
   /** The highest format level that every member of the shard reads. */

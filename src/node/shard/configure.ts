@@ -38,7 +38,14 @@ export function memberOptionsOf(
   { isWhole }: Pick<Ownership, 'isWhole'>,
 ): Pick<
   MemberOptions,
-  'clusterMode' | 'durability' | 'engine' | 'limits' | 'parameters' | 'reads' | 'sessionLimits'
+  | 'clusterMode'
+  | 'durability'
+  | 'engine'
+  | 'limits'
+  | 'parameters'
+  | 'reads'
+  | 'sessionLimits'
+  | 'zone'
 > {
   const clusterMode = options.clusterMode === 'yes' || !isWhole;
   const budget = budgetOf(options);
@@ -47,6 +54,7 @@ export function memberOptionsOf(
     durability: options.durability,
     reads: options.reads,
     engine: engineOf(options.engine, options.engineVersion),
+    zone: options.zone,
     limits: {
       maxEntryBytes: Math.min(options.maxBatchBytes, Math.floor(maxPayloadBytes / 2)),
       maxBatchBytes: options.maxBatchBytes,

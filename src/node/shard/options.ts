@@ -74,6 +74,8 @@ export interface MemberOptions {
   readonly identity: MemberIdentity;
   /** The server name and version reported to clients. */
   readonly engine: EngineIdentity;
+  /** The availability zone reported to clients. */
+  readonly zone?: string;
   readonly limits: MemberLimits;
   /** False in standalone mode, in which this shard owns all slots and clients do not see them. */
   readonly clusterMode: boolean;

@@ -50,7 +50,7 @@ const IDENTITY = {
   }),
   zone: textOption({
     default: '',
-    description: 'Availability zone that this member runs in; shown in status.',
+    description: 'Availability zone that this member runs in, as reported to clients.',
   }),
   dataDir: textOption({
     pattern: /./,

@@ -56,7 +56,8 @@ function run(context: CommandContext): void {
 }
 
 function greet({ reply, session, node }: CommandContext): void {
-  reply.map(7);
+  const hasZone = node.engine.name === 'valkey' && node.zone !== '';
+  reply.map(hasZone ? 8 : 7);
   reply.bulkText('server');
   reply.bulkText(node.engine.name);
   reply.bulkText('version');
@@ -71,6 +72,9 @@ function greet({ reply, session, node }: CommandContext): void {
   reply.bulkText(node.reportsPrimary?.('hello', session) === true ? 'master' : node.role);
   reply.bulkText('modules');
   reply.array(0);
+  if (!hasZone) return;
+  reply.bulkText('availability_zone');
+  reply.bulkText(node.zone);
 }
 
 export const hello = connectionCommand({

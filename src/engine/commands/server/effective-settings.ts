@@ -58,6 +58,7 @@ export function effectiveSettings(
   add('io-threads', field('nodeType or spec.resources.limits.cpu'), info.ioThreads.count + 1);
   add('port', field('port or spec.tlsEnabled'), tls ? 0 : tcpPort);
   add('tls-port', field('port or spec.tlsEnabled'), tls ? tcpPort : 0);
+  add('availability-zone', field('topology'), info.zone);
   add('cluster-enabled', field('clusterMode'));
   add('databases', field('clusterMode'));
   // A shard serves its slots while another shard is down.

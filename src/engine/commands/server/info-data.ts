@@ -57,6 +57,7 @@ export interface InfoData {
   /** The path of the Node.js program. */
   readonly executable: string;
   /** The address, port and protocol of the client listener. */
+  readonly zone: string;
   readonly bindHost: string;
   readonly tcpPort: number;
   readonly tls: boolean;

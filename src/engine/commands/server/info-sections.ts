@@ -69,6 +69,7 @@ function server(data: InfoData): Fields {
     ['executable', data.executable],
     ['config_file', ''],
     ['io_threads_active', data.ioThreads.sockets > 0 ? 1 : 0],
+    ['availability_zone', data.zone],
     data.tls
       ? ['listener2', `name=tls,bind=${data.bindHost},port=${data.tcpPort}`]
       : ['listener0', `name=tcp,bind=${data.bindHost},port=${data.tcpPort}`],

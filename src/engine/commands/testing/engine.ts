@@ -147,6 +147,7 @@ export class Engine {
       node: strictStub(`${spec.name}: node`, {
         clusterMode: true,
         engine: this.engine,
+        zone: '',
         formatLevel: Infinity,
         functions: { running: null },
         settings: this.#settings,

@@ -12,6 +12,7 @@ export function infoData(statistics: InfoCommandStatistics): InfoData {
     runId: 'd'.repeat(40),
     operatingSystem: 'Linux 6.1 x86_64',
     executable: '/usr/local/bin/node',
+    zone: '',
     bindHost: '0.0.0.0',
     tcpPort: 6379,
     tls: false,

@@ -76,6 +76,7 @@ export function infoOf(
     runId: processInfo.runId,
     operatingSystem: processInfo.operatingSystem,
     executable: processInfo.executable,
+    zone: options.zone ?? '',
     bindHost: processInfo.clientHost,
     tcpPort: processInfo.clientPort,
     tls: processInfo.clientTls,

@@ -58,6 +58,7 @@ type ViewedHost = InfoHost &
 export class NodeView implements NodePort {
   readonly commands: CommandIndex;
   readonly engine: EngineIdentity;
+  readonly zone: string;
   readonly clusterMode: boolean;
   readonly nodeId: string;
   readonly settings: ServerSettings;
@@ -75,6 +76,7 @@ export class NodeView implements NodePort {
     this.#options = options;
     this.commands = options.commands;
     this.engine = options.engine;
+    this.zone = options.zone ?? '';
     this.clusterMode = options.clusterMode;
     this.nodeId = nodeIdOf(options.identity.memberId);
     this.settings = host.settings;
