@@ -4,19 +4,14 @@ import { evaluate, type InspectedShard } from './findings.ts';
 
 const INFO = 'redis_version:8.8.0\r\nrole:master\r\nrepl_backlog_size:99999999\r\n';
 
-test.each([
-  ['ft.sugadd', ['error SuggestionsInUse']],
-  ['ft.sugget', ['warning SuggestionsInUse']],
-  ['ft.synupdate', []],
-  ['ft.del', []],
-])('the use of %s yields %j', (name, expected) => {
+function findingsOf(info: string, name: string, flags = ['write']): string[] {
   const slots = [[0, 16383]] as const;
   const shard = {
     name: '0',
     address: 'source:6379',
     slots,
-    info: new Info(INFO),
-    commands: [{ name, flags: ['write', 'module'] }],
+    info: new Info(info),
+    commands: [{ name, flags }],
     isMovingSlots: false,
     bloomSettings: [],
     replicationRefusal: '',
@@ -28,7 +23,32 @@ test.each([
     cluster: { shards: [{ slots }] },
   };
   const findings = evaluate([shard], target, 1e9);
-  expect(findings.map(({ severity, code }) => `${severity} ${code}`)).toEqual(expected);
+  return findings.map(({ severity, code }) => `${severity} ${code}`);
+}
+
+test.each([
+  ['ft.sugadd', ['error SuggestionsInUse']],
+  ['ft.sugget', ['warning SuggestionsInUse']],
+  ['ft.synupdate', []],
+  ['ft.del', []],
+])('the use of %s yields %j', (name, expected) => {
+  expect(findingsOf(INFO, name, ['write', 'module'])).toEqual(expected);
+});
+
+test.each([
+  ['7.10.0', false],
+  ['8.8.9', false],
+  ['8.10.0', true],
+  ['9.0.0', true],
+  ['7.2.4\r\nvalkey_version:9.1.3', false],
+  ['7.2.4\r\nvalkey_version:9.2.0', true],
+])('the version %j is untested: %s', (version, isUntested) => {
+  const findings = findingsOf(INFO.replace('8.8.0', version), 'set');
+  expect(findings).toEqual(isUntested ? ['warning UntestedVersion'] : []);
+});
+
+test.each(['himport|set', 'lmovem', 'blmovem'])('a source that uses %s is refused', (name) => {
+  expect(findingsOf(INFO, name)).toEqual(['error UnsupportedWrites']);
 });
 
 const SLOTS = [[0, 16_383]] as const;

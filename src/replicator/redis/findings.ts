@@ -32,8 +32,8 @@ const MIB = 2 ** 20;
 /** A cold key takes about this much memory with a name of 20 bytes. */
 const COLD_KEY_BYTES = 80;
 const MIN_BACKLOG_BYTES = 64 * MIB;
-/** The newest major versions whose RDB files and replication streams are tested. */
-const NEWEST_VERSIONS = { redis_version: 8, valkey_version: 9 };
+/** The newest minor versions whose RDB files and replication streams are tested. */
+const NEWEST_VERSIONS = { redis_version: [8, 8], valkey_version: [9, 1] };
 /** Modules that Holdfast implements, or that are part of the server. */
 const EXPECTED_MODULES = new Set(['ReJSON', 'json', 'lua', 'vectorset', 'search']);
 const BLOOM_DEFAULTS: ReadonlyMap<string, number> = new Map([
@@ -55,6 +55,13 @@ const mebibytes = (bytes: number): string => `${Math.ceil(bytes / MIB)} MiB`;
 
 export function isSupportedVersion(info: Info): boolean {
   return Number.parseInt(info.text('redis_version'), 10) >= 7;
+}
+
+function isUntestedVersion(info: Info): boolean {
+  return Object.entries(NEWEST_VERSIONS).some(([field, [newestMajor, newestMinor]]) => {
+    const [major, minor] = info.text(field).split('.').map(Number);
+    return major > newestMajor || (major === newestMajor && minor > newestMinor);
+  });
 }
 
 /** Returns one finding for each code, so that the list stays short for a large cluster. */
@@ -84,14 +91,10 @@ function* checkServer({ address, info, replicationRefusal }: InspectedShard): Ge
       `${address} is older than Redis 7.0; upgrade it, or use "holdfast copy"`,
     );
   }
-  if (
-    Object.entries(NEWEST_VERSIONS).some(
-      ([field, major]) => Number.parseInt(info.text(field), 10) > major,
-    )
-  ) {
+  if (isUntestedVersion(info)) {
     yield warning(
       'UntestedVersion',
-      `${address} is newer than the tested versions; an unknown format stops the following`,
+      `${address} is newer than the tested versions; an unknown format, such as the hash templates of Redis 8.10, stops the following`,
     );
   }
   if (replicationRefusal !== '') {
