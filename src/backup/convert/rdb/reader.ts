@@ -26,7 +26,7 @@ import {
 } from '#storage/rdb/damage.ts';
 import {
   describeUnsupported,
-  describeVersion,
+  describeNewerOpcode,
   isNewer,
   isValkey,
   typeOf,
@@ -308,7 +308,7 @@ export class RdbReader {
         ensure(isNewer(this.#version), `unknown opcode ${code}`);
         this.#fail(
           this.#mark,
-          `opcode ${code} of ${describeVersion(this.#version)} is not supported`,
+          `${describeNewerOpcode(code, this.#version)} is not supported`,
           'copy the keys from the running server with a client instead',
         );
     }
