@@ -218,4 +218,8 @@ test('status shows the backlog of a capture while the cluster runs', async () =>
   });
   await run.stop();
   expect(status()).toMatchObject({ status: 1, stdout: 'shop: not running\n' });
+  // Another cluster takes the same ports.
+  renameSync(join(folder, '.data'), join(folder, 'stopped'));
+  await local().until('Running until Ctrl-C');
+  expect(status('--data', 'stopped')).toMatchObject({ status: 1, stdout: 'shop: not running\n' });
 }, 240_000);

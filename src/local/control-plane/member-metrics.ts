@@ -1,6 +1,8 @@
 /** Reads the metrics of local members. It needs only the cluster's files, so it works from any process. */
+import { join } from 'node:path';
 import { parseMemberName } from '#control/topology/members.ts';
-import type { ClusterFiles } from '#local/files.ts';
+import { stringAt } from '#kube/object.ts';
+import { type ClusterFiles, readJson } from '#local/files.ts';
 import { LOOPBACK, type MemberPorts } from '#local/ports.ts';
 import { readState } from '#local/state.ts';
 import { capturesView, type CapturesView } from '#management/model/captures.ts';
@@ -24,6 +26,12 @@ export function scrape({ metrics }: MemberPorts): Promise<string | null> {
     .catch(() => null);
 }
 
+/** A cluster of another folder may have taken the ports of a stopped one. */
+function isOwn(metrics: string, dataFolder: string): boolean {
+  const memberId = stringAt(readJson(join(dataFolder, 'identity.json')), 'content', 'memberId');
+  return metrics.includes(`member_id="${memberId}"`);
+}
+
 /** Returns null if the cluster has no change capture. */
 export async function readCaptures(files: ClusterFiles): Promise<LocalCaptures | null> {
   const state = readState(files);
@@ -32,7 +40,8 @@ export async function readCaptures(files: ClusterFiles): Promise<LocalCaptures |
   const all = await Promise.all(
     Object.entries(state.ports).map(async ([name, ports]) => {
       const text = await scrape(ports);
-      if (text !== null) metrics.set(name, parseMemberMetrics(text));
+      if (text !== null && isOwn(text, files.member(name).data))
+        metrics.set(name, parseMemberMetrics(text));
       return { name };
     }),
   );
