@@ -155,6 +155,8 @@ function kubectlFaults({ args, input }: Call): Faults {
     case 'apply':
       // FILE is a placeholder for the reader's manifest.
       if (what === 'set-last-applied' && values.filename === 'FILE') return [];
+      // The production page has the reader create these files. It also pipes the first one, which is then checked.
+      if (['production.yaml', 'secrets.yaml'].includes(values.filename ?? '')) return [];
       return values.filename === '-' ? manifestFaults(input) : [`apply of ${values.filename}`];
     case 'create':
       return unless(

@@ -14,6 +14,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { ROOT } from '../tiers/test-files.ts';
 
 export interface Call {
   readonly program: string;
@@ -33,7 +34,13 @@ const RECORDED = [
   'npx',
   'redis-cli',
 ];
-const REAL = ['bash', 'cat', 'date', 'openssl'];
+const REAL = ['bash', 'cat', 'date', 'openssl', 'sed'];
+/** The variables that pages ask the reader to export. */
+const EXPORTED = {
+  REDIS_PASSWORD: 'example',
+  AWS_ACCESS_KEY_ID: 'id',
+  AWS_SECRET_ACCESS_KEY: 'key',
+};
 const RECORDER = `#!/bin/sh
 { printf '%s\\0' "$#" "\${0##*/}" "$@"; cat; } >"$CALLS/$$"
 `;
@@ -53,6 +60,7 @@ export class RecordingShell {
   constructor() {
     mkdirSync(join(this.#here, 'bin'), { recursive: true });
     mkdirSync(this.#programs);
+    symlinkSync(join(ROOT, 'examples/production.yaml'), join(this.#here, 'production.yaml'));
     const find = `command -v ${REAL.join(' ')}`;
     const found = execFileSync('bash', ['-c', find], { encoding: 'utf8' }).trim().split('\n');
     for (const path of found) symlinkSync(path, join(this.#programs, basename(path)));
@@ -67,7 +75,7 @@ export class RecordingShell {
     mkdirSync(this.#calls);
     const { status, stderr } = spawnSync('bash', ['-euo', 'pipefail', '-c', text], {
       cwd: this.#here,
-      env: { PATH: this.#programs, CALLS: this.#calls, REDIS_PASSWORD: 'example' },
+      env: { PATH: this.#programs, CALLS: this.#calls, ...EXPORTED },
       encoding: 'utf8',
       stdio: ['ignore', 'ignore', 'pipe'],
       timeout: 10_000,
