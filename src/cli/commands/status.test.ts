@@ -118,6 +118,12 @@ to connect:
   endpoint  shop.app.svc.cluster.local:6379
   primary   shop-primary.app.svc.cluster.local:6379
   Secret    shop-connection
+missing for production:
+  users                set aclName, so that clients must log in
+  backups              set snapshotRetentionLimit
+  archive              set pointInTimeRecovery
+  alerts               set the chart value metrics.prometheusRule.create
+  deletion protection  set deletionProtection to true
 `);
   expect(exitCode).toBe(0);
 });

@@ -1,11 +1,11 @@
 /** `holdfast status`: prints the health of clusters, with their shards, members and problems. */
 import { TERMINAL_STYLES } from '#cli/colors.ts';
-import { treeOf } from '#cli/format/tree.ts';
+import { type CheckedCluster, treeOf } from '#cli/format/tree.ts';
 import { KUBE_OPTIONS, wantsJson, withKube, writeJson } from '#cli/kube.ts';
 import { EXIT, type ParsedFlags, type Subcommand, UsageError } from '#cli/subcommand.ts';
 import { untilInterrupted } from '#cli/terminal.ts';
+import { checklistOf, hasAlertRules } from '#management/checklist.ts';
 import { findCluster, type Kube, listClusters } from '#management/kube.ts';
-import type { ClusterView } from '#management/model/cluster.ts';
 import { inspectCluster } from '#management/status.ts';
 import { localStatus } from './following/local.ts';
 
@@ -14,7 +14,7 @@ export const status: Subcommand = {
   summary: 'Show health, shards, members, problems and suggested fixes',
   synopsis: 'status [CLUSTER] [--all-namespaces] [--watch]',
   description: [
-    'Show the health of a cluster, or of every cluster in the namespace: its shards and members, problems with suggested fixes, operations in progress and recent events. The exit code is 1 if a cluster is unhealthy.',
+    'Show the health of a cluster, or of every cluster in the namespace: its shards and members, problems with suggested fixes, operations in progress and recent events. The exit code is 1 if a cluster is unhealthy. Missing items of the production checklist are listed too, and do not change the exit code.',
   ],
   examples: ['status shop', 'status --all-namespaces -o json'],
   options: {
@@ -54,7 +54,7 @@ function nothing({ namespace }: Kube, options: ParsedFlags): string {
     : `no MemoryClusters found in namespace ${namespace}`;
 }
 
-function textOf(clusters: readonly ClusterView[], options: ParsedFlags): string {
+function textOf(clusters: readonly CheckedCluster[], options: ParsedFlags): string {
   const withNamespace = options['all-namespaces'] === true;
   const shown = clusters.map((cluster) =>
     treeOf(cluster, { styles: TERMINAL_STYLES, nowMs: Date.now(), withNamespace }).join('\n'),
@@ -66,18 +66,22 @@ async function inspectAll(
   kube: Kube,
   name: string | undefined,
   options: ParsedFlags,
-): Promise<ClusterView[]> {
+): Promise<CheckedCluster[]> {
   const namespace = options['all-namespaces'] === true ? '' : kube.namespace;
   const objects =
     name === undefined ? await listClusters(kube, namespace) : [await findCluster(kube, name)];
-  const views: ClusterView[] = [];
-  for (const object of objects) views.push(await inspectCluster(kube, object));
+  const views: CheckedCluster[] = [];
+  const hasRules = await hasAlertRules(kube);
+  for (const object of objects) {
+    const missingForProduction = checklistOf(object, hasRules);
+    views.push({ ...(await inspectCluster(kube, object)), missingForProduction });
+  }
   return views;
 }
 
 const PAUSE_MS = 2000;
 
-async function watch(all: () => Promise<ClusterView[]>, options: ParsedFlags): Promise<void> {
+async function watch(all: () => Promise<CheckedCluster[]>, options: ParsedFlags): Promise<void> {
   const interrupted = untilInterrupted();
   let before = '';
   for (;;) {

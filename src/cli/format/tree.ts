@@ -1,5 +1,6 @@
 /** Formats a cluster view as a tree of shards and members, followed by problems, progress and events. */
 import { CAPTURE_HEADINGS, captureRows, type CapturesView } from '#management/model/captures.ts';
+import type { MissingItem } from '#management/model/checklist.ts';
 import type { ClusterView, Finding, MemberView } from '#management/model/cluster.ts';
 import { ago, size } from '#management/model/units.ts';
 import { followLines } from './following.ts';
@@ -13,10 +14,15 @@ export interface TreeOptions {
   readonly withNamespace: boolean;
 }
 
-export function treeOf(cluster: ClusterView, options: TreeOptions): string[] {
+export interface CheckedCluster extends ClusterView {
+  readonly missingForProduction?: readonly MissingItem[];
+}
+
+export function treeOf(cluster: CheckedCluster, options: TreeOptions): string[] {
   const { styles, withNamespace, nowMs } = options;
   const name = withNamespace ? `${cluster.namespace}/${cluster.name}` : cluster.name;
   const archive = cluster.pointInTimeRecovery;
+  const missing = (cluster.missingForProduction ?? []).map(({ item, remedy }) => [item, remedy]);
   const color = cluster.healthy ? styles.good : styles.bad;
   return [
     `${styles.strong(name)} ${color(cluster.summary)}`,
@@ -28,6 +34,7 @@ export function treeOf(cluster: ClusterView, options: TreeOptions): string[] {
     ...section('point-in-time recovery', archive === null ? [] : archiveLines(archive, nowMs)),
     ...section('change capture', captureLines(cluster.changeCaptures)),
     ...section('to connect', connectionLines(cluster)),
+    ...section('missing for production', columns(missing)),
     ...section(
       'recent events',
       columns(
