@@ -47,6 +47,12 @@ test('README: the instructions create a cluster and write a key', async () => {
   const first = blockOf('README.md', 'kind: MemoryCluster');
   try {
     expect(await terminal.paste(first)).toMatch(/^OK$/m);
+    const expiry = first
+      .trimEnd()
+      .split('\n')
+      .at(-1)
+      ?.replace('set greeting hello', 'hexpire cart 60 fields 1 item');
+    expect(await terminal.paste(expiry ?? '')).toMatch(/^-2$/m);
   } finally {
     // The later tests are independent of this result and need the pod even if it failed.
     pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca' });
