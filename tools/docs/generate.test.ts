@@ -66,7 +66,13 @@ describe('custom resources', () => {
     const paths = ['spec', 'status'].flatMap((part) => pathsIn(part, properties[part]));
     const markdown = read(`docs/reference/${pagePathOf(definition)}`);
     const listed = namesIn(markdown).filter((name) => name !== 'metadata.name');
-    expect(new Set(listed)).toEqual(new Set(paths));
+    const references = markdown.matchAll(/^\| `(\S+)` .* It has the fields of `(\S+)`/gm);
+    const implied = [...references].flatMap(([, path, original]) =>
+      listed
+        .filter((one) => one.startsWith(`${original}.`))
+        .map((one) => one.replace(original, path)),
+    );
+    expect(new Set([...listed, ...implied])).toEqual(new Set(paths));
   });
 
   test('a field shows its type, default, limits and immutability', () => {

@@ -19,6 +19,8 @@ const NOTATION = `- \`[]\` in a path stands for each item of a list.
 interface Field {
   readonly path: string;
   readonly node: Node;
+  /** The path of an earlier field with the same nested fields. */
+  readonly sameAs?: string;
 }
 
 /** Returns the path of a kind's page, relative to the index. */
@@ -49,30 +51,34 @@ export function renderKind(definition: KindDefinition): string {
     ...specRules.filter((rule) => rule.checkTransition !== undefined),
     ...updateRules.map((rule) => ({ ...rule, field: rule.field.replace(/^spec\./, '') })),
   ];
-  const specRow = ({ path, node }: Field): string[] => {
+  const specRow = ({ path, node, sameAs }: Field): string[] => {
     const isRestricted = transitions.some((rule) => path === `spec.${subjectOf(rule)}`);
     const restriction = isRestricted ? [linkTo(immutable, 'changes are restricted')] : [];
     const limits = [...limitsOf(node.schema), ...restriction].join('; ');
-    return [code(path), typeOf(node.schema), defaultOf(node), limits, escaped(node.description)];
+    return [code(path), typeOf(node.schema), defaultOf(node), limits, descriptionOf(node, sameAs)];
   };
-  const statusRow = ({ path, node }: Field): string[] => {
+  const statusRow = ({ path, node, sameAs }: Field): string[] => {
     const limits = limitsOf(node.schema).join('; ');
-    return [code(path), typeOf(node.schema), limits, escaped(node.description)];
+    return [code(path), typeOf(node.schema), limits, descriptionOf(node, sameAs)];
   };
   const validations = specRules.filter((rule) => !transitions.includes(rule));
+  const listed = new Map<string, string>();
   return page([
     title(kind, 'src/api'),
     escaped(description),
     '[Custom resources](../resources.md#reading-the-tables) explains the notation, and lists the other kinds.',
     '## Spec',
-    ...groupedTables(fieldsBelow('spec', spec), specRow),
+    ...groupedTables(fieldsBelow('spec', spec, listed), specRow),
     ...ruleSection(immutable, ruleRows('spec.', transitions)),
     ...ruleSection('Validation rules', [
       ...ruleRows('', rootRules),
       ...ruleRows('spec.', validations),
     ]),
     '## Status',
-    table(['Field', 'Type', 'Limits', 'Description'], fieldsBelow('status', status).map(statusRow)),
+    table(
+      ['Field', 'Type', 'Limits', 'Description'],
+      fieldsBelow('status', status, listed).map(statusRow),
+    ),
   ]);
 }
 
@@ -104,15 +110,33 @@ function ruleSection(heading: string, rows: readonly string[][]): readonly strin
   return rows.length === 0 ? [] : [`## ${heading}`, table(['Field', 'Rule'], rows)];
 }
 
-/** Returns all fields nested in `node`, with each parent before its children. */
-function fieldsBelow(path: string, { schema }: Node): readonly Field[] {
-  if (schema.type === 'list') return fieldsBelow(`${path}[]`, schema.item);
-  if (schema.type === 'map') return fieldsBelow(`${path}.*`, schema.value);
+/**
+ * Returns the fields nested in `node`, with each parent before its children. A backup location that repeats an
+ * earlier one only refers to it.
+ * @param listed the path of each listed location, by its fields as JSON
+ */
+function fieldsBelow(
+  path: string,
+  { schema }: Node,
+  listed: Map<string, string>,
+): readonly Field[] {
+  if (schema.type === 'list') return fieldsBelow(`${path}[]`, schema.item, listed);
+  if (schema.type === 'map') return fieldsBelow(`${path}.*`, schema.value, listed);
   const fields: Fields = schema.type === 'object' ? schema.fields : {};
-  return Object.entries(fields).flatMap(([name, node]) => [
-    { path: `${path}.${name}`, node },
-    ...fieldsBelow(`${path}.${name}`, node),
-  ]);
+  return Object.entries(fields).flatMap(([name, node]) => {
+    const field = { path: `${path}.${name}`, node };
+    if (node.schema.type === 'object' && 's3' in node.schema.fields) {
+      const key = JSON.stringify(node.schema.fields);
+      const sameAs = listed.get(key);
+      if (sameAs !== undefined) return [{ ...field, sameAs }];
+      listed.set(key, field.path);
+    }
+    return [field, ...fieldsBelow(field.path, node, listed)];
+  });
+}
+
+function descriptionOf(node: Node, sameAs: string | undefined): string {
+  return escaped(node.description) + (sameAs ? ` It has the fields of ${code(sameAs)}.` : '');
 }
 
 function typeOf(schema: Schema): string {
