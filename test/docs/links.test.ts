@@ -2,13 +2,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
+import { anchorOf } from '../../tools/docs/site/config.ts';
 import { PAGES, ROOT } from './pages.ts';
-
-/** Returns a heading's anchor, as GitHub computes it. */
-function anchorOf(heading: string): string {
-  const words = heading.toLowerCase().replaceAll(/[^\p{L}\p{N}\s_-]/gu, '');
-  return words.trim().replaceAll(' ', '-');
-}
 
 function resolves(page: string, link: string): boolean {
   const [path, anchor] = link.split('#');
