@@ -57,6 +57,9 @@ test('the memory that change captures reserve is not free', () => {
   expect(whyTooSmall(captured(301), 1000 * MIB)).toContain('801Mi');
   expect(wantedShards(captured(350, 350))).toBe(2);
   expect(wantedShards(captured(351, 350))).toBe(3);
+  // Events are within the reservation.
+  const withBacklog = { ...filled(650)[0], reservedBytes: 200 * MIB };
+  expect(wantedShards([withBacklog, ...captured(350)])).toBe(2);
 });
 
 test('with data tiering, only data that is known not to spill asks for more shards', () => {

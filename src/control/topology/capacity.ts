@@ -52,7 +52,7 @@ export function whyTooSmallForIneligible(
 
 /** Returns why a shard's data does not fit into members with this `maxmemory`, or '' if all data fits. */
 export function whyTooSmall(members: readonly Fill[], maxmemoryBytes: number): string {
-  const used = Math.max(0, ...members.map((one) => one.memoryBytes + (one.reservedBytes ?? 0)));
+  const used = Math.max(0, ...members.map(takenBytes));
   const capacity = Math.floor(maxmemoryBytes * MAX_FILLED);
   if (used <= capacity) return '';
   const ofIt = `${MAX_FILLED * 100} % of maxmemory, ${mib(maxmemoryBytes)}`;
@@ -88,11 +88,16 @@ function shardsFilled(primaries: readonly Fill[], share: number): number {
 
 /** Each shard reserves memory for change captures, so that memory is not divided among the shards. */
 function sumOf(primaries: readonly Fill[]): { readonly used: number; readonly least: number } {
-  const limits = primaries.map((one) => Math.max(0, one.maxmemoryBytes - (one.reservedBytes ?? 0)));
+  const reserved = Math.max(0, ...primaries.map(({ reservedBytes = 0 }) => reservedBytes));
+  const limits = primaries.map(({ maxmemoryBytes }) => Math.max(0, maxmemoryBytes - reserved));
   return {
-    used: primaries.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0),
+    used: primaries.reduce((sum, one) => sum + takenBytes(one) - reserved, 0),
     least: limits.length === 0 ? 0 : Math.min(...limits),
   };
+}
+
+function takenBytes({ memoryBytes, reservedBytes = 0 }: Fill): number {
+  return memoryBytes + reservedBytes;
 }
 
 function mib(bytes: number): string {
