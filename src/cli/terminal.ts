@@ -35,6 +35,8 @@ export function eventLine(event: ClusterEvent): string | null {
       return event.slotsToGo === 0
         ? 'resharding is complete'
         : `${event.slotsToGo} slots remain to be migrated`;
+    case 'resharding-blocked':
+      return event.why;
     case 'gone':
       return `${event.name} was removed${event.data === '' ? '' : `; its data is kept in ${event.data}`}`;
     case 'settled':

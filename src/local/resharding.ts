@@ -16,6 +16,8 @@ import type { LiveState } from './state.ts';
 export type ReshardingEvent =
   /** The number of slots that still have to migrate; 0 when resharding is complete. */
   | { readonly type: 'resharding'; readonly slotsToGo: number }
+  /** The reason that no slots migrate. */
+  | { readonly type: 'resharding-blocked'; readonly why: string }
   /** The shard has no slots left and is being removed. */
   | { readonly type: 'retired'; readonly shard: string };
 
@@ -29,8 +31,9 @@ export interface ReshardingOptions {
 
 export class Resharding {
   readonly #options: ReshardingOptions;
-  /** The last reported value. */
+  /** The last reported values. */
   #slotsToGo = 0;
+  #blocker = '';
 
   constructor(options: ReshardingOptions) {
     this.#options = options;
@@ -50,6 +53,9 @@ export class Resharding {
     const plan = planResharding(shards, revision, archiving.migrationPause(shards), division);
     const { goals, slotsToGo, empty, blocker, toDivide } = plan;
     const doing = blocker === '' ? [] : [blocker];
+    if (blocker !== '' && blocker !== this.#blocker)
+      onEvent({ type: 'resharding-blocked', why: blocker });
+    this.#blocker = blocker;
     if (slotsToGo !== null && isNews(slotsToGo, this.#slotsToGo)) {
       this.#slotsToGo = slotsToGo;
       onEvent({ type: 'resharding', slotsToGo });
