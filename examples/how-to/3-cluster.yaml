@@ -13,3 +13,14 @@ spec:
   snapshotRetentionLimit: 7
   snapshotWindow: "03:00-04:00"
   maintenanceWindow: sun:05:00-sun:06:00
+  backups:
+    volumeClaim: {name: my-memorydb-backups}
+---
+# Unlike MemoryDB, Holdfast needs a location for the snapshots. In production, use a bucket (../production.yaml).
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: my-memorydb-backups
+spec:
+  accessModes: [ReadWriteOnce]
+  resources: {requests: {storage: 5Gi}}

@@ -87,8 +87,16 @@ test('the example Deployment has the endpoint, CA and password, and the command 
   }
 });
 
-test('the status lists the fields that have no effect yet', async () => {
+test('the example application counts its requests', async () => {
+  const visit = "fetch('http://127.0.0.1:8080').then((reply) => reply.text()).then(console.log)";
+  for (const count of [1, 2])
+    expect(await namespace.kubectl('exec', 'deploy/my-app', '--', 'node', '-e', visit)).toContain(
+      `visit ${count}`,
+    );
+});
+
+test('every field of the example has an effect', async () => {
   const { status } = await namespace.cluster(CLUSTER);
-  expect(status.inactiveFields).toEqual(['snapshotRetentionLimit', 'snapshotWindow']);
+  expect(status.inactiveFields).toEqual([]);
   expect(status.effective?.engineVersion).toBe('7.0');
 });
