@@ -124,7 +124,7 @@ export const PARAMETER_OPTIONS = {
     scope: 'cluster',
     change: 'live',
     description:
-      'Largest command or transaction. A client that sends more is disconnected. The default is lowered to fit a small member, as docs/reference/limits.md describes.',
+      'Largest command or transaction. A larger one is refused. The default is lowered to fit a small member, as docs/reference/limits.md describes.',
   }),
   clientOutputBufferLimitPubsubHardLimit: bufferOption(
     32 * MIB,
