@@ -9,8 +9,18 @@ import { TierReporter } from './test/tiers/reporter.ts';
 process.env['MALLOC_MMAP_THRESHOLD_'] ??= '1048576';
 process.env['MALLOC_TRIM_THRESHOLD_'] ??= '16777216';
 
+/**
+ * By default, V8 starts a full collection after every few arena chunks, although most of their pages are never touched.
+ * Each collection marks all modules that a shared process has loaded.
+ */
+const FEWER_COLLECTIONS = [
+  '--external-memory-accounted-in-global-limit',
+  '--initial-old-space-size=1024',
+  '--min-semi-space-size=32',
+];
+
 const WORKERS = {
-  shared: { maxWorkers: '100%', isolate: false },
+  shared: { maxWorkers: '100%', isolate: false, execArgv: FEWER_COLLECTIONS },
   parallel: { maxWorkers: '100%' },
   serial: { fileParallelism: false },
 };
