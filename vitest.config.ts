@@ -28,6 +28,7 @@ const WORKERS = {
 export default defineConfig({
   test: {
     globalSetup: ['test/built-programs.ts'],
+    setupFiles: ['test/tiers/fast-assertions.ts'],
     reporters: [...configDefaults.reporters, new TierReporter()],
     // Node loads the sources itself, as it does for users. CPU-bound tests take twice as long with Vite's loader.
     experimental: { viteModuleRunner: false, nodeLoader: false },
