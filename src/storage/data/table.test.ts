@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { fromLatin1, latin1 } from '#base/bytes.ts';
+import { fromLatin1, latin1, scratchLatin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
 import { seeds } from '#base/testing/seeds.ts';
@@ -23,16 +23,16 @@ class Checked {
   }
 
   find(key: string): number {
-    const bytes = fromLatin1(key);
-    return this.table.find(this.root, bytes, 0, bytes.length, this.hashOf(key));
+    const hash = this.hashOf(key);
+    return this.table.find(this.root, scratchLatin1(key), 0, key.length, hash);
   }
 
   hashOf(key: string): number {
-    return this.table.hashOf(fromLatin1(key), 0, key.length);
+    return this.table.hashOf(scratchLatin1(key), 0, key.length);
   }
 
   create(key: string, value: string): number {
-    const entry = this.table.createEntry(fromLatin1(key), 0, key.length, value.length);
+    const entry = this.table.createEntry(scratchLatin1(key), 0, key.length, value.length);
     const at = this.start(entry) + key.length;
     this.arena.bytes[entry >>> CHUNK_SHIFT].set(fromLatin1(value), at);
     return entry;

@@ -24,7 +24,9 @@ function pathOf(index: number, term = 1): string {
 /** Returns pseudo-random bytes for a seed. */
 function content(seed: number, length: number): Uint8Array {
   const random = new Prng(seed);
-  return Uint8Array.from({ length }, () => random.below(256));
+  const bytes = new Uint8Array(length);
+  for (let at = 0; at < length; at++) bytes[at] = random.below(256);
+  return bytes;
 }
 
 function published(sink: SnapshotSink): Promise<Error | null> {

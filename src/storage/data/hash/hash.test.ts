@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ByteRange } from '#base/byte-range.ts';
-import { fromLatin1, latin1 } from '#base/bytes.ts';
+import { fromLatin1, latin1, scratchLatin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
 import { MAX_CHUNKS, UNIT_BYTES } from '#storage/data/address.ts';
@@ -29,7 +29,7 @@ class Checked {
     const isThere = hash.seek(this.root, f, 0, f.length);
     invariant(isThere === model.has(field), 'seek reports whether the field exists');
     try {
-      hash.put(f, 0, f.length, fromLatin1(value), 0, value.length);
+      hash.put(f, 0, f.length, scratchLatin1(value), 0, value.length);
     } finally {
       this.root = hash.root;
     }
@@ -38,7 +38,7 @@ class Checked {
   }
 
   delete(field: string): void {
-    const isThere = this.hash.seek(this.root, fromLatin1(field), 0, field.length);
+    const isThere = this.hash.seek(this.root, scratchLatin1(field), 0, field.length);
     invariant(isThere === this.model.delete(field), 'seek reports whether the field exists');
     if (!isThere) return;
     this.hash.goToSought();
@@ -51,7 +51,7 @@ class Checked {
   get(field: string): string | undefined {
     const { hash } = this;
     hash.open(this.root);
-    if (!hash.find(fromLatin1(field), 0, field.length)) return undefined;
+    if (!hash.find(scratchLatin1(field), 0, field.length)) return undefined;
     invariant(shown(hash.field) === field, 'find goes to the field');
     return shown(hash.value);
   }
@@ -79,7 +79,10 @@ class Checked {
     for (const [field, value] of list) invariant(model.get(field) === value, 'fields are right');
     for (const [field, value] of model) {
       invariant(this.get(field) === value, `${field} is found`);
-      invariant(hash.contains(root, fromLatin1(field), 0, field.length), `${field} is contained`);
+      invariant(
+        hash.contains(root, scratchLatin1(field), 0, field.length),
+        `${field} is contained`,
+      );
     }
     invariant(!hash.contains(root, fromLatin1('never'), 0, 5), 'an absent field is not found');
   }
