@@ -1,9 +1,16 @@
 /** Checks the tables in test/tiers against the repository, so that no test file is left out or runs twice. */
 import { readFileSync } from 'node:fs';
-import { join, matchesGlob } from 'node:path';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { filesOf, fullRun, GATE, SETUP_MINUTES } from '../tiers/levels.ts';
-import { GROUPS, groupsOf, REPOSITORY_FILES, ROOT, TEST_FILES } from '../tiers/test-files.ts';
+import {
+  GROUPS,
+  groupsOf,
+  matchesAny,
+  REPOSITORY_FILES,
+  ROOT,
+  TEST_FILES,
+} from '../tiers/test-files.ts';
 
 const FULL = fullRun(1);
 
@@ -18,7 +25,7 @@ test('every pattern of a group or a part matches a test file', () => {
     ...[...GATE.parts, ...FULL.parts].flatMap(({ files }) => files),
   ];
   const unused = patterns.filter(
-    (pattern) => !TEST_FILES.some((file) => matchesGlob(file, pattern)),
+    (pattern) => !TEST_FILES.some((file) => matchesAny(file, [pattern])),
   );
   expect(unused).toEqual([]);
 });

@@ -22,7 +22,10 @@ export const TEST_FILES: readonly string[] = REPOSITORY_FILES.filter((file) =>
 );
 
 export function matchesAny(file: string, patterns: readonly string[]): boolean {
-  return patterns.some((pattern) => matchesGlob(file, pattern));
+  // matchesGlob compiles the pattern on each call, so the literal prefix is compared first.
+  return patterns.some(
+    (pattern) => file.startsWith(pattern.split(/[^\w/.-]/, 1)[0]) && matchesGlob(file, pattern),
+  );
 }
 
 export function groupsOf(file: string): string[] {
