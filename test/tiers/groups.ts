@@ -29,6 +29,26 @@ export function filesIn(folder: string, ...names: string[]): string[] {
 const SOURCES_WITH_CLUSTERS = testsIn('src/cli', 'src/local');
 /** Unit tests that take too long for the quick tier. */
 const SLOW_UNIT_TESTS = 'src/**/*.slow.test.ts';
+/** Unit tests that compare long random runs with a model. The gate runs them, but the quick tier does not. */
+export const LONG_MODEL_TESTS = [
+  'src/backup/convert/reshard.test.ts',
+  'src/backup/replay/slot-assignment.test.ts',
+  'src/engine/commands/json/model.test.ts',
+  'src/engine/search/execution/execute.test.ts',
+  'src/engine/vectors/vector-index.test.ts',
+  'src/node/log/crash.test.ts',
+  'src/node/log/snapshot/crash.test.ts',
+  'src/node/raft/raft.fuzz.test.ts',
+  'src/storage/data/hash/hash.test.ts',
+  'src/storage/data/list/list.test.ts',
+  'src/storage/data/sorted-set/sorted-set.test.ts',
+  'src/storage/data/stream/stream.test.ts',
+  'src/storage/data/table.test.ts',
+  'src/storage/keyspace/effects/conflicts.test.ts',
+  'src/storage/keyspace/effects/undo.test.ts',
+  'src/storage/keyspace/model.test.ts',
+  'src/storage/keyspace/transfer/snapshot-scan.test.ts',
+];
 /** Evaluates the alert rules with promtool, in simulated time. */
 const ALERT_RULES = 'test/metrics/alerts.test.ts';
 
@@ -50,7 +70,7 @@ export const LOCAL_GROUPS: readonly Group[] = [
     phase: 1,
     workers: 'shared',
     include: testsIn('src', 'tools', 'bench'),
-    exclude: [...SOURCES_WITH_CLUSTERS, SLOW_UNIT_TESTS],
+    exclude: [...SOURCES_WITH_CLUSTERS, SLOW_UNIT_TESTS, ...LONG_MODEL_TESTS],
   },
   {
     name: 'quick:smoke',
@@ -83,6 +103,7 @@ export const LOCAL_GROUPS: readonly Group[] = [
     workers: 'shared',
     include: [
       ALERT_RULES,
+      ...LONG_MODEL_TESTS,
       ...testsIn('test/fuzz', 'test/history', 'test/operator-sim', 'test/sim'),
     ],
     exclude: [],

@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { FULL_SCALE } from '#base/testing/seeds.ts';
 import { ADDRESS_UNITS } from '#protocol/config/address-unit.ts';
-import { E2E_IN_OWN_NAMESPACE, filesIn, type Tier, testsIn } from './groups.ts';
+import { E2E_IN_OWN_NAMESPACE, filesIn, LONG_MODEL_TESTS, type Tier, testsIn } from './groups.ts';
 import { groupsOf, matchesAny, ROOT, TEST_FILES } from './test-files.ts';
 
 export interface Part {
@@ -58,6 +58,7 @@ export const GATE: Level = {
       budgetMinutes: 6,
       tier: 'system',
       files: [
+        ...LONG_MODEL_TESTS,
         ...filesIn('sim', 'sim', 'rules', 'mutants', 'capture/access', 'capture/events'),
         ...filesIn('operator-sim', 'seeds'),
         ...filesIn('package', 'first-run'),
@@ -144,7 +145,11 @@ export function fullRun(seed: number): Level {
     parts: [
       QUICK,
       {
-        ...system('simulation', ...testsIn('test/sim', 'test/fuzz', 'test/history')),
+        ...system(
+          'simulation',
+          ...LONG_MODEL_TESTS,
+          ...testsIn('test/sim', 'test/fuzz', 'test/history'),
+        ),
         commands: [
           npmRun('sim', '--seed', seed + 1000, '--seeds', 200),
           npmRun('sim', '--seed', seed, '--seeds', 40, '--moves'),
