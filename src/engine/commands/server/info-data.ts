@@ -56,8 +56,8 @@ export interface InfoData {
   readonly operatingSystem: string;
   /** The path of the Node.js program. */
   readonly executable: string;
-  /** The address, port and protocol of the client listener. */
   readonly zone: string;
+  /** The address, port and protocol of the client listener. */
   readonly bindHost: string;
   readonly tcpPort: number;
   readonly tls: boolean;
