@@ -68,7 +68,8 @@ export function configurationOf(call: Call, cluster: MemoryCluster): aws.Cluster
     SubnetGroupName: spec.subnetGroupName || DEFAULT_SUBNET_GROUP,
     SnapshotRetentionLimit: spec.snapshotRetentionLimit,
     SnapshotWindow: spec.snapshotWindow || status?.effective?.snapshotWindow,
-    NumShards: applied?.numShards ?? spec.numShards,
+    NumShards:
+      applied?.numShards ?? Math.max(spec.numShards, status?.autoscaling?.targetShards ?? 0),
   };
 }
 

@@ -67,8 +67,9 @@ test('a following cluster is available, shows its state in tags, and refuses res
 });
 
 test('an autoscaled cluster refuses a shard count that would have no effect', async () => {
-  const { db, reconcile, stored } = await withShop();
+  const { db, reconcile, stored, describe } = await withShop();
   await reconcile({ autoscaling: { targetShards: 4 } });
+  expect((await describe())?.NumberOfShards).toBe(4);
   const reshard = (ShardCount: number) =>
     db.updateCluster({ ClusterName, ShardConfiguration: { ShardCount } });
   expect(await outcome(reshard(3))).toMatch(/InvalidClusterStateFault.*maxShards/);
