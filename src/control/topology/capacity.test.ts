@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { CaptureStatus } from '#protocol/capture/status.ts';
 import { wantedShards, whyTooFew, whyTooSmall } from './capacity.ts';
 
 const MIB = 2 ** 20;
@@ -50,16 +51,17 @@ test('more shards are recommended above 70%, fewer if those would be at most hal
 });
 
 test('the memory that change captures reserve is not free', () => {
+  const captures = [{ state: 'capturing', definition: { maxBytes: 500 * MIB } } as CaptureStatus];
   const captured = (...used: number[]) =>
-    filled(...used).map((one) => ({ ...one, reservedBytes: 500 * MIB }));
+    filled(...used).map((one) => ({ ...one, captures, reservedBytes: 500 * MIB }));
   expect(whyTooFew(captured(200, 200), 1)).toBe('');
   expect(whyTooFew(captured(200, 201), 1)).toContain('1 shards have room for 400Mi');
   expect(whyTooSmall(captured(301), 1000 * MIB)).toContain('801Mi');
   expect(wantedShards(captured(350, 350))).toBe(2);
   expect(wantedShards(captured(351, 350))).toBe(3);
   // Events are within the reservation.
-  const withBacklog = { ...filled(650)[0], reservedBytes: 200 * MIB };
-  expect(wantedShards([withBacklog, ...captured(350)])).toBe(2);
+  const withBacklog = { ...captured(650)[0], reservedBytes: 200 * MIB };
+  expect(wantedShards([withBacklog, withBacklog])).toBe(2);
 });
 
 test('with data tiering, only data that is known not to spill asks for more shards', () => {

@@ -8,6 +8,7 @@ export type Fill = Pick<
   MemberStatus,
   | 'memoryBytes'
   | 'reservedBytes'
+  | 'captures'
   | 'maxmemoryBytes'
   | 'maxResidentBytes'
   | 'ineligibleBytes'
@@ -88,12 +89,17 @@ function shardsFilled(primaries: readonly Fill[], share: number): number {
 
 /** Each shard reserves memory for change captures, so that memory is not divided among the shards. */
 function sumOf(primaries: readonly Fill[]): { readonly used: number; readonly least: number } {
-  const reserved = Math.max(0, ...primaries.map(({ reservedBytes = 0 }) => reservedBytes));
+  const reserved = Math.max(0, ...primaries.map(reservationOf));
   const limits = primaries.map(({ maxmemoryBytes }) => Math.max(0, maxmemoryBytes - reserved));
   return {
-    used: primaries.reduce((sum, one) => sum + takenBytes(one) - reserved, 0),
+    used: primaries.reduce((sum, one) => sum + takenBytes(one) - reservationOf(one), 0),
     least: limits.length === 0 ? 0 : Math.min(...limits),
   };
+}
+
+function reservationOf({ captures = [] }: Fill): number {
+  const running = captures.filter(({ state }) => state === 'capturing');
+  return running.reduce((sum, { definition }) => sum + definition.maxBytes, 0);
 }
 
 function takenBytes({ memoryBytes, reservedBytes = 0 }: Fill): number {
