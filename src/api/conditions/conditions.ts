@@ -211,7 +211,7 @@ export const CLUSTER_CONDITIONS = {
       ],
       Unassigned: [
         'Some slots belong to no shard, because the disks of their shard were lost or were not adopted.',
-        'Raise `numShards` by one. The new shard takes these slots and starts empty. The old volumes cannot be used afterwards.',
+        'Set `numShards` to one more than the current number. The new shard takes these slots and starts empty. The old volumes cannot be used afterwards.',
       ],
       ForeignVolume: FOREIGN_VOLUME,
       IdentityConflict: [

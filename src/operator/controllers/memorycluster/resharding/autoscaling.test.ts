@@ -82,3 +82,12 @@ test.each([
   const previous = plan({ ...base, restore }, NOW).status;
   expect(plan({ ...base, restore, previous }, NOW).status.shards).toHaveLength(expected);
 });
+
+test('no shard is added while the volumes of some slots are missing', () => {
+  const observed = nearlyFull();
+  for (const { status } of observed.members.values())
+    if (status?.shard === '0002') Object.assign(status, { slots: ['8192-12000'] });
+  const { status } = plan(observed, NOW);
+  expect(status.autoscaling?.targetShards).toBe(2);
+  expect(reasonOf(status, 'ScalingLimited')).toBe('ScalingDeferred');
+});

@@ -6,6 +6,7 @@ import {
   type ScalingLimit,
 } from '#control/autoscaling/decide.ts';
 import { followingPause } from '#control/topology/following/inputs.ts';
+import { hasAllSlots } from '#control/topology/resharding.ts';
 import { isReshaping } from '#control/topology/shard.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { OperationsPlan } from '#operator/controllers/memorycluster/rollout/requested-operations.ts';
@@ -57,6 +58,8 @@ function blockerOf({ observed: { cluster, object, previous }, shards }: ClusterV
   const { paused = false, suspend = false } = cluster.ok ? cluster.value.spec : {};
   if (paused || suspend) return `the cluster is ${paused ? 'paused' : 'being suspended'}`;
   if (object.metadata.deletionTimestamp !== undefined) return 'the cluster is being deleted';
+  // A new shard would take the slots of missing volumes, and start empty.
+  if (!hasAllSlots(shards)) return 'some slots belong to no shard';
   const isFollowing =
     followingPause(previous?.follow) !== '' ||
     shards.some(({ primary }) => primary?.status.following?.isFollowing === true);
