@@ -16,7 +16,7 @@ import { isResharding } from './migration.ts';
 /** @param now RFC 3339 */
 export function planAutoscaling(
   view: ClusterView,
-  { outdated, returning }: RolloutPlan,
+  { holdsSlots }: RolloutPlan,
   { running }: OperationsPlan,
   now: string,
 ): AutoscalingPlan {
@@ -31,7 +31,7 @@ export function planAutoscaling(
   }
   const primaries = shards.flatMap(({ primary, serves }) => (serves && primary?.status) || []);
   const limit = previous?.conditions.find(({ type }) => type === 'ScalingLimited');
-  const isRestarting = outdated.length + returning.length + running.length > 0;
+  const isRestarting = holdsSlots || running.length > 0;
   return decideAutoscaling(
     {
       ...autoscaling,
