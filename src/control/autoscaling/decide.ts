@@ -31,7 +31,7 @@ export interface AutoscalingInputs {
   readonly previousLimit: ScalingLimit | null;
   /** The shards that are formed, or those of the backup that a new cluster is restored from. */
   readonly currentShards: number;
-  /** The primaries of all shards that can own slots; null while one is missing. */
+  /** The primaries of all shards, except empty ones that are being added or removed; null while one is missing. */
   readonly primaries: readonly (Fill & { readonly shard: string })[] | null;
   readonly evictsAllKeys: boolean;
   readonly isResharding: boolean;
@@ -76,13 +76,18 @@ export function decideAutoscaling(inputs: AutoscalingInputs, now: string): Autos
   const lastReshardedAt = inputs.wasResharding && !isResharding ? now : stored?.lastReshardedAt;
   const status = { targetShards: keptTarget(inputs), ...(lastReshardedAt && { lastReshardedAt }) };
   const idle = { status, limit: null, events: [] };
-  if (inputs.evictsAllKeys || isResharding) return idle;
+  if (inputs.evictsAllKeys) return idle;
   // A failover restarts neither the five minutes nor the alert.
   if (primaries === null)
     return { ...idle, status: { ...stored, ...status }, limit: inputs.previousLimit };
   const count = primaries.length;
   const wanted = wantedShards(primaries);
-  if (wanted <= count) return { ...idle, limit: unevenShards(primaries) };
+  const uneven = unevenShards(primaries);
+  if (isResharding && (wanted > count || uneven !== null)) {
+    const message = 'the data needs more memory, but the current resharding has not ended';
+    return { ...idle, limit: { reason: 'ScalingDeferred', message } };
+  }
+  if (wanted <= count) return { ...idle, limit: uneven };
 
   const highUsageSince = stored?.highUsageSince ?? now;
   const waiting = { ...idle, status: { ...status, highUsageSince } };

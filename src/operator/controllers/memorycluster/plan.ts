@@ -251,6 +251,7 @@ const QUIET: ReadonlySet<string> = new Set([
   'NotConfigured',
   'NotYet',
   'ArchiveStarting',
+  'ScalingDeferred',
 ]);
 
 function statusEvents(

@@ -39,6 +39,7 @@ test('the target is stored before a shard is added, and stays while that shard i
   expect(summarizeActions(second).join()).toContain('0003');
   expect(second.status).toMatchObject({ ready: '2/3', autoscaling: { targetShards: 3 } });
   expect(reasonOf(second.status, 'Ready')).toBe('AllSlotsServed');
+  expect(reasonOf(second.status, 'ScalingLimited')).toBe('ScalingDeferred');
 });
 
 test.each([

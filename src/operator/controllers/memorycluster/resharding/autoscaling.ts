@@ -20,7 +20,7 @@ export function planAutoscaling(
   { running }: OperationsPlan,
   now: string,
 ): AutoscalingPlan {
-  const { observed, intent, shards } = view;
+  const { observed, intent, settled } = view;
   const { previous } = observed;
   const { autoscaling, parameters, suspend } = intent.spec;
   const stored = previous?.autoscaling;
@@ -29,7 +29,7 @@ export function planAutoscaling(
     const status = keepsShards ? { targetShards: intent.currentShards } : undefined;
     return { status, limit: null, events: [] };
   }
-  const primaries = shards.flatMap(({ primary, serves }) => (serves && primary?.status) || []);
+  const primaries = settled.flatMap(({ primary, serves }) => (serves && primary?.status) || []);
   const limit = previous?.conditions.find(({ type }) => type === 'ScalingLimited');
   const isRestarting = holdsSlots || running.length > 0;
   return decideAutoscaling(
@@ -38,7 +38,7 @@ export function planAutoscaling(
       stored,
       previousLimit: suspend ? null : ((limit as ScalingLimit | undefined) ?? null),
       currentShards: intent.currentShards || shardsInBackup(view),
-      primaries: primaries.length === shards.length ? primaries : null,
+      primaries: primaries.length === settled.length ? primaries : null,
       evictsAllKeys: evictsAllKeys(parameters),
       isResharding: isResharding(view),
       wasResharding: previous?.pendingUpdates?.resharding !== undefined,
