@@ -185,7 +185,7 @@ function awaitDemotion(inputs: FollowInputs, status: FollowStatus, request: Requ
 }
 
 function whyNotDemoted({ observed, isResharding }: FollowInputs, status: FollowStatus): string {
-  if (isResharding) return 'slots are being migrated';
+  if (isResharding) return 'resharding has not ended (see the condition Reconciling)';
   const replicator = replicatorOf(observed, status);
   if (replicator === null) return observed.problem || 'the replicator is starting';
   const finding = replicator.findings.find(({ severity }) => severity === 'error');
