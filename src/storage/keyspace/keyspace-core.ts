@@ -497,6 +497,7 @@ export class KeyspaceCore {
    * cannot be undone. The slots must have no uncommitted changes.
    */
   dropSlots(first: number, last: number): number {
+    this.tier?.slotsDropped();
     const count = dropExportedSlots(this.store, first, last);
     this.#compaction.postpone();
     return count;

@@ -114,6 +114,15 @@ test('the resident limit acts like maxmemory once nothing more can spill', () =>
   expect(run.tier.statistics.ineligibleBytes / limitBytes).toBeLessThan(0.1);
 });
 
+test('the memory that cannot spill is unknown after slots have left', () => {
+  const run = new Tiered();
+  for (let n = 0; run.keyspace.hotBytes < 0.982 * run.tier.limitBytes; n++) run.set(`k${n}`, 'x');
+  run.settle();
+  expect(run.tier.statistics.ineligibleBytes).toBeGreaterThan(0);
+  run.keyspace.dropSlots(0, 100);
+  expect(run.tier.statistics.ineligibleBytes).toBe(0);
+});
+
 test('values that are written behind the cursor do not make the limit an error', () => {
   const run = new Tiered();
   for (let n = 0; run.keyspace.hotBytes < 0.982 * run.tier.limitBytes; n++) run.set(`k${n}`, 'x');

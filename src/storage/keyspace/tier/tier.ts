@@ -365,6 +365,11 @@ export class Tier {
     this.#sweeper.stubsRestored();
   }
 
+  /** Discards the measurement of the memory that cannot spill, because slots have left. */
+  slotsDropped(): void {
+    this.#spiller.ineligibleBytes = 0;
+  }
+
   /** Releases all items, after the arena was cleared. */
   forget(): void {
     this.#sweeper.clearMarks();
