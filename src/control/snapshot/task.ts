@@ -8,7 +8,9 @@ import { type BackupTaskKind, LABELS } from '#api/names.ts';
 import { hasTarget } from '#api/point-in-time.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import type { BackupTask, CopyTask } from '#protocol/backup/task.ts';
-import { parseSlotRange } from '#base/slot.ts';
+import type { ShardStatus } from '#api/memorycluster-status.ts';
+import { parseSlotRange, SLOT_COUNT } from '#base/slot.ts';
+import { countSlots } from '#control/topology/balance.ts';
 import { clusterAccess, podSettings } from '#control/resources/backup-job.ts';
 import { accessTo, withIdentity } from '#control/resources/backup-location.ts';
 import { identitiesOf, type Locations } from '#control/resources/backup-pod.ts';
@@ -78,9 +80,9 @@ export function backupJobInput(
     const message = 'no backup location: set spec.backups on the Snapshot or the MemoryCluster';
     return { reason: 'NoPlace', message };
   }
-  const { clusterId = '', shards = [], effective } = status ?? {};
-  const formed = shards.every((shard) => shard.bootstrapped && shard.slots.length > 0);
-  if (clusterId === '' || shards.length === 0 || !formed)
+  const { clusterId = '', effective } = status ?? {};
+  const shards = shardsToBackUp(status?.shards ?? []);
+  if (clusterId === '' || shards.length === 0)
     return notReady('has a shard that is not formed or owns no slots yet');
   if (unavailable !== '') return notReady(unavailable);
   const scope = { ...cluster.value.metadata, namespace: metadata.namespace ?? '', clusterDomain };
@@ -104,6 +106,19 @@ export function backupJobInput(
     durability: effective?.durability ?? of.durability,
   };
   return { task, backups: withIdentity(backups, of.serviceAccountName) };
+}
+
+/**
+ * Returns no shards if the backup must wait. A new shard may never start, so it is omitted if the others own all slots.
+ * If it gets slots before they are captured, the job finds them missing and fails.
+ */
+function shardsToBackUp(shards: readonly ShardStatus[]): readonly ShardStatus[] {
+  const owners = shards.filter(({ bootstrapped, slots }) => bootstrapped && slots.length > 0);
+  if (owners.length === shards.length) return shards;
+  if (countSlots(owners.flatMap(({ slots }) => slots.map(parseSlotRange))) < SLOT_COUNT) return [];
+  return shards.filter(
+    (one) => owners.includes(one) || ['available', 'degraded'].includes(one.state),
+  );
 }
 
 /** @param cluster the backup's cluster, whose ServiceAccount authenticates to the stores; null if it was deleted */

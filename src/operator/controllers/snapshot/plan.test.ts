@@ -126,6 +126,31 @@ test("the backup task contains the members' addresses and the backup location", 
 });
 
 test.each([
+  ['creating', 2, ['0001', '0002']],
+  ['unavailable', 2, ['0001', '0002']],
+  ['available', 2, ['0001', '0002', '0003']],
+  ['creating', 1, undefined],
+])(
+  'with an empty shard that is %s beside %i of 2 owners, a backup reads %j',
+  (state, count, names) => {
+    const input = observed();
+    const status = input.cluster?.ok === true ? input.cluster.value.status : undefined;
+    const empty = {
+      name: '0003',
+      slots: [],
+      state,
+      bootstrapped: state !== 'creating',
+      members: [],
+    };
+    Object.assign(status ?? {}, { shards: [...(status?.shards.slice(0, count) ?? []), empty] });
+    const task = planSnapshot(input, NOW).send?.task;
+    expect(task?.task === 'backup' ? task.cluster.shards.map(({ name }) => name) : task).toEqual(
+      names,
+    );
+  },
+);
+
+test.each([
   ['no cluster', { cluster: null }, 'ClusterNotFound: MemoryCluster shop not found'],
   [
     'a suspended cluster',

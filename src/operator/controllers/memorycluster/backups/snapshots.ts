@@ -51,8 +51,8 @@ function scheduledSnapshot(
   own: readonly SnapshotSummary[],
   now: string,
 ): readonly Action[] {
-  const { context, shards } = view;
-  if (!shards.every(({ serves }) => serves) || own.some(isUnfinished)) return [];
+  const { context, settled } = view;
+  if (!settled.every(({ serves }) => serves) || own.some(isUnfinished)) return [];
   const run = scheduleFor(view).currentRun(Date.parse(now));
   if (run === null) return [];
   const base = `${context.name}-auto-${run.stamp}`;

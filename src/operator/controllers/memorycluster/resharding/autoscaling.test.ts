@@ -92,3 +92,16 @@ test('no shard is added while the volumes of some slots are missing', () => {
   expect(status.autoscaling?.targetShards).toBe(2);
   expect(reasonOf(status, 'ScalingLimited')).toBe('ScalingDeferred');
 });
+
+test('scheduled backups continue while a new shard is not formed', () => {
+  const backups = { s3: { bucket: 'backups' } };
+  const observed = nearlyFull({
+    backups,
+    snapshotRetentionLimit: 1,
+    snapshotWindow: '03:00-04:00',
+  });
+  const previous = plan(observed, NOW).status;
+  const result = plan({ ...observed, previous }, '2026-01-02T03:59:00.000Z');
+  expect(result.status.ready).toBe('2/3');
+  expect(summarizeActions(result).join()).toContain('create Snapshot');
+});
