@@ -30,6 +30,7 @@ jobs:
         - kubernetes-changes
         - kubernetes-backups
         - kubernetes-mistakes
+        - kubernetes-production
         - kubernetes-installation
     uses: ./.github/workflows/kubernetes-part.yaml
     with: {level: full, parts: '${{ matrix.part }}'}

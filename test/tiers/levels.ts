@@ -163,7 +163,10 @@ export function fullRun(seed: number): Level {
       { ...system('mutants'), commands: [npmRun('sim:mutants')] },
       {
         ...system('operator-simulation', ...testsIn('test/operator-sim')),
-        commands: [npmRun('sim:operator', '--seed', seed + 1000, '--seeds', 2000)],
+        commands: [
+          npmRun('sim:operator', '--seed', seed + 1000, '--seeds', 2000),
+          npmRun('sim:operator', '--autoscaling', '--seed', seed + 1000, '--seeds', 300),
+        ],
       },
       system('conformance', ...testsIn('test/conformance')),
       system('shards', ...filesIn('crash', 'many-shards')),
@@ -207,6 +210,7 @@ export function fullRun(seed: number): Level {
       kubernetes('changes', filesIn('e2e', 'changes', 'rollout', 'operator-killed', 'upgrade')),
       kubernetes('backups', filesIn('e2e', 'backup', 'backup-pods', 'follow-standby', 'gateway')),
       kubernetes('mistakes', filesIn('e2e', 'mistakes', 'from-claims', 'primary-service')),
+      kubernetes('production', filesIn('e2e', 'autoscaling', 'production')),
       kubernetes('installation', ['**']),
     ],
   };
