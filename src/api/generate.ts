@@ -1,6 +1,6 @@
 /**
- * Writes the files that are generated from the resource kinds: docs/reference/conditions.md and the CRDs in crds/, which
- * the chart also loads.
+ * Writes the files that are generated from the resource kinds: docs/reference/conditions.md and the CRDs. The chart has
+ * its own copy of crds/, because a chart folder is often copied alone, and npm pack omits symbolic links.
  *
  * `npm run generate` runs this file, and a test checks that its output is current. No other file in this module does
  * I/O.
@@ -20,7 +20,9 @@ export function generatedFiles(): ReadonlyMap<string, string> {
   for (const definition of Object.values(KINDS)) {
     const crd = customResourceDefinition(definition);
     const name = `holdfast.dev_${definition.plural}.yaml`;
-    files.set(`crds/${name}`, HEADER + toYaml(crd));
+    const text = HEADER + toYaml(crd);
+    for (const folder of ['crds', 'charts/holdfast/files/crds'])
+      files.set(`${folder}/${name}`, text);
   }
   return files;
 }

@@ -70,12 +70,7 @@ export class Machine {
     symlinkSync('private', this.temporary);
     this.#linkPrograms();
     await this.#installNode(versions);
-    for (const file of REPOSITORY_FILES) {
-      cpSync(join(ROOT, file), join(this.repository, file), {
-        recursive: true,
-        verbatimSymlinks: true,
-      });
-    }
+    for (const file of REPOSITORY_FILES) cpSync(join(ROOT, file), join(this.repository, file));
     await this.#giveToUser();
     const author = '-c user.name=test -c user.email=test@localhost';
     const commit = `git init --quiet && git add --all && git ${author} commit --quiet --message copy`;

@@ -3,26 +3,13 @@
  * the sources that produced it.
  */
 import { createHash } from 'node:crypto';
-import {
-  existsSync,
-  lstatSync,
-  mkdirSync,
-  readFileSync,
-  readlinkSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { PartResult } from './results.ts';
 
 export function digestOf(root: string, files: readonly string[]): string {
   const hash = createHash('sha256');
-  for (const file of files) {
-    const path = join(root, file);
-    const content = lstatSync(path).isSymbolicLink() ? readlinkSync(path) : readFileSync(path);
-    hash.update(`${file}\0`).update(content);
-  }
+  for (const file of files) hash.update(`${file}\0`).update(readFileSync(join(root, file)));
   return hash.digest('hex');
 }
 

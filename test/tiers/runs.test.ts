@@ -1,5 +1,5 @@
 /** Tests the rules by which the gate and the full run pass, resume and report. */
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -79,10 +79,9 @@ test('a run resumes with the parts that are missing or failed, and starts again 
 
 test('the digest of the sources changes with their content', () => {
   const folder = temporaryFolder();
-  symlinkSync('.', join(folder, 'link'));
   const digests = ['1', '2'].map((content) => {
     writeFileSync(join(folder, 'file'), content);
-    return digestOf(folder, ['file', 'link']);
+    return digestOf(folder, ['file']);
   });
   expect(digests[0]).not.toBe(digests[1]);
 });

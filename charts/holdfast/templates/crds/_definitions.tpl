@@ -1,11 +1,11 @@
-{{/* The names of the CRDs, separated by spaces. `helm package` replaces the link files/crds with the files. */}}
+{{/* The names of the CRDs, separated by spaces. */}}
 {{- define "holdfast.crds" -}}
 {{- $names := list -}}
 {{- range $path, $_ := .Files.Glob "files/crds/*.yaml" -}}
 {{- $plural := base $path | trimPrefix "holdfast.dev_" | trimSuffix ".yaml" -}}
 {{- $names = append $names (printf "%s.holdfast.dev" $plural) -}}
 {{- end -}}
-{{- join " " $names | required "the chart has no CRDs in files/crds: use a packaged chart, or a checkout with symbolic links" -}}
+{{- join " " $names -}}
 {{- end -}}
 
 {{/*
