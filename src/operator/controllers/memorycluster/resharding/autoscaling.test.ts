@@ -105,3 +105,13 @@ test('scheduled backups continue while a new shard is not formed', () => {
   expect(result.status.ready).toBe('2/3');
   expect(summarizeActions(result).join()).toContain('create Snapshot');
 });
+
+test.each([
+  [0, 3],
+  [5461, 2],
+])('just after a resharding of %i slots, the target is %i', (slots, expected) => {
+  const { status } = plan(serving({ spec: SPEC }), NOW);
+  const pendingUpdates = { members: [], resharding: { progressPercentage: 0, slots } };
+  const observed = { ...nearlyFull(), previous: { ...status, pendingUpdates } };
+  expect(plan(observed, NOW).status.autoscaling?.targetShards).toBe(expected);
+});

@@ -41,7 +41,7 @@ export function planAutoscaling(
       primaries: primaries.length === settled.length ? primaries : null,
       evictsAllKeys: evictsAllKeys(parameters),
       isResharding: isResharding(view),
-      wasResharding: previous?.pendingUpdates?.resharding !== undefined,
+      wasResharding: (previous?.pendingUpdates?.resharding?.slots ?? 0) > 0,
       blocker: blockerOf(view) || (isRestarting ? 'members are being restarted' : ''),
     },
     now,
