@@ -55,7 +55,9 @@ test('the memory that change captures reserve is not free', () => {
   const captured = (...used: number[]) =>
     filled(...used).map((one) => ({ ...one, captures, reservedBytes: 500 * MIB }));
   expect(whyTooFew(captured(200, 200), 1)).toBe('');
-  expect(whyTooFew(captured(200, 201), 1)).toContain('1 shards have room for 400Mi');
+  expect(whyTooFew(captured(200, 201), 1)).toContain(
+    '1 shards have room for 400Mi (80 % of maxmemory less change captures',
+  );
   expect(whyTooSmall(captured(301), 1000 * MIB)).toContain('801Mi');
   expect(wantedShards(captured(350, 350))).toBe(2);
   expect(wantedShards(captured(351, 350))).toBe(3);

@@ -26,7 +26,8 @@ export function whyTooFew(primaries: readonly Fill[], count: number): string {
   const capacity = Math.floor(least * count * MAX_FILLED);
   if (least === 0) return '';
   if (used <= capacity) return whyTooFewForIneligible(primaries, count);
-  const ofEach = `${MAX_FILLED * 100} % of maxmemory, ${mib(least)} each`;
+  const less = primaries.some((one) => reservationOf(one) > 0) ? ' less change captures' : '';
+  const ofEach = `${MAX_FILLED * 100} % of maxmemory${less}, ${mib(least)} each`;
   return `the data takes ${mib(used)}, and ${count} shards have room for ${mib(capacity)} (${ofEach})`;
 }
 

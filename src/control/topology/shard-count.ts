@@ -32,27 +32,32 @@ export interface ObservedShape {
   readonly blocker: string;
 }
 
-export function decideShards(numShards: number, stored: ObservedShape): ShardsDecision {
+/** @param subject names the count in a refusal */
+export function decideShards(
+  numShards: number,
+  stored: ObservedShape,
+  subject = 'numShards',
+): ShardsDecision {
   const records = correctedByMembers(stored);
   const observed = { ...stored, records };
   const asked = planShards(numShards, records);
   const count = countOf(records);
   if (records.held.length > 0) {
-    const message = `numShards stays ${count} until the record of shard ${truncatedList(records.held)} is rebuilt`;
+    const message = `${subject} stays ${count} until the record of shard ${truncatedList(records.held)} is rebuilt`;
     return {
       shards: planShards(count, records),
       refusal: count === numShards ? null : { reason: 'ShardsWait', message },
     };
   }
   if (asked.every(({ slots }) => slots !== null)) {
-    const message = `numShards stays ${asked.length} until all of these shards are formed`;
+    const message = `${subject} stays ${asked.length} until all of these shards are formed`;
     const refusal =
       asked.length === numShards ? null : ({ reason: 'ShardsWait', message } as const);
     return { shards: asked, refusal };
   }
   const refusal = hasBegun(observed, asked) ? null : evaluate(observed, numShards);
   if (refusal === null) return { shards: asked, refusal };
-  const message = `numShards stays ${count}: ${refusal.message}`;
+  const message = `${subject} stays ${count}: ${refusal.message}`;
   return { shards: planShards(count, records), refusal: { ...refusal, message } };
 }
 

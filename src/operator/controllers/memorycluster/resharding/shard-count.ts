@@ -32,7 +32,10 @@ export function decideShards(
   };
   const currentShards = currentShardCount(shape);
   const count = requestedShards(spec, previous?.autoscaling, currentShards);
-  const decision = { ...decide(count, shape), currentShards };
+  const subject =
+    spec.autoscaling &&
+    `with autoscaling.maxShards ${spec.autoscaling.maxShards}, the number of shards`;
+  const decision = { ...decide(count, shape, subject), currentShards };
   if (spec.autoscaling !== undefined || count === spec.numShards) return decision;
   const message = `the cluster keeps the ${count} shards that it had with autoscaling: set numShards to ${count}`;
   return { ...decision, refusal: { reason: 'AutoscalingRemoved', message } };
