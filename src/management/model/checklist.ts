@@ -19,6 +19,7 @@ export function missingForProduction(
   const lacksBucket =
     spec.backups.volumeClaim !== undefined ||
     ['snapshotRetentionLimit', 'pointInTimeRecovery'].some(isInactive);
+  const isPlaced = status?.availabilityMode !== undefined;
   // Without a replica, no placement is MultiAZ.
   const isSpread =
     spec.numReplicasPerShard === 0
@@ -26,7 +27,7 @@ export function missingForProduction(
       : status?.availabilityMode === 'MultiAZ';
   const checks: readonly (readonly [item: string, isMissing: boolean, remedy: string])[] = [
     ['users', spec.aclName === OPEN_ACCESS, 'set aclName, so that clients must log in'],
-    ['zones', !isSpread, 'spread each shard across three zones'],
+    ['zones', !isSpread, isPlaced ? 'spread each shard across three zones' : 'not known yet'],
     ['replicas', spec.numReplicasPerShard === 0, 'set numReplicasPerShard to at least 1'],
     ['durability', spec.durability !== 'sync', 'set durability to sync'],
     ['bucket', lacksBucket, 'set backups to a bucket, which survives the namespace'],
