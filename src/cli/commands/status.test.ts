@@ -102,6 +102,22 @@ test.each([
   expect((await kube.run(status, ['shop'])).exitCode).toBe(code);
 });
 
+test.each([0, 1, 2])(
+  'a cluster is unhealthy while member %i is not ready, even if its pod is',
+  async (at) => {
+    kube.putCluster({}, (before) => {
+      const [shard] = before.shards;
+      const members = shard.members.with(at, { ...shard.members[at], state: 'creating' });
+      return { ...before, shards: [{ ...shard, state: 'degraded', members }] };
+    });
+    const { stdout, exitCode } = await kube.run(status, ['shop']);
+    expect(stdout).toMatch(
+      /^shop is available, but a member is unhealthy: shop-\S+: it is not ready\n/,
+    );
+    expect(exitCode).toBe(1);
+  },
+);
+
 test('a healthy cluster is printed as a tree of shards and members, with exit code 0', async () => {
   kube.putCluster();
   const lag = 'holdfast_replication_lag_entries{peer="shop-0001-002"} 3\n';

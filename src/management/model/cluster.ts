@@ -68,7 +68,7 @@ export interface MemberView {
   readonly maxmemoryBytes: number | null;
   /** Only with data tiering. */
   readonly tier?: TierUsage;
-  /** The problem with the member's pod or disk, or '' if there is none. */
+  /** The problem with the member, its pod or its disk, or '' if there is none. */
   readonly trouble: string;
 }
 
@@ -307,7 +307,6 @@ function adviceOf(conditions: readonly ConditionValue[]): readonly Finding[] {
   ].map(findingOf);
 }
 
-/** Reports disks that still accept writes but are nearly full. */
 function isAtRisk({ status, reason }: ConditionValue): boolean {
   return status === 'Unknown' || reason === 'VoterMissing';
 }
@@ -407,6 +406,8 @@ function shardView(shard: ShardStatus, { pods, metrics }: ObservedCluster): Shar
       const limit = found?.maxmemoryBytes ?? 0;
       const pod = pods?.get(member.name);
       const missing = pods !== null && pod === undefined && member.state !== 'deleting';
+      // The pods may be unknown, and their readiness follows the member's with a delay.
+      const isUnready = shard.state === 'degraded' && member.state === 'creating';
       return {
         name: member.name,
         role: found?.role || member.role || member.kind,
@@ -422,7 +423,7 @@ function shardView(shard: ShardStatus, { pods, metrics }: ObservedCluster): Shar
           ? 'it has no pod'
           : found?.freeDiskFraction === 0
             ? DISK_FULL
-            : (pod?.problem ?? ''),
+            : pod?.problem || (isUnready ? 'it is not ready' : ''),
       };
     }),
   };
