@@ -252,7 +252,7 @@ const PROPERTIES: Readonly<Record<keyof typeof EFFECT, EffectProperties>> = {
   },
   bloomPage: { scope: 'element', level: 7, mayExpand: false, operands: ['integer', 'bytes'] },
   bloomAdd: { scope: 'element', level: 7, mayExpand: true, operands: ['bytes'] },
-  series: { scope: 'key', level: 7, mayExpand: false, operands: ['series'] },
+  series: { scope: 'key', level: 7, mayExpand: true, operands: ['series'] },
   sortedSetRemoveRange: {
     scope: 'element',
     level: 7,
@@ -290,7 +290,7 @@ export function levelOfEffect(op: number): number {
   return LEVELS[op];
 }
 
-/** True if the effect may add far more memory than its own size. The effects inside a series are not considered. */
+/** True if the effect may add far more memory than its own size. Any series may contain such an effect. */
 export function mayExpand(op: number): boolean {
   return MAY_EXPAND[op] === 1;
 }

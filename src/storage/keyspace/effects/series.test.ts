@@ -3,7 +3,7 @@ import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { SEED } from '#base/testing/seeds.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
-import { COMPACT_LEVEL, EFFECT, MAX_SERIES_COUNT } from './effects.ts';
+import { COMPACT_LEVEL, EFFECT, MAX_SERIES_COUNT, mayExpand } from './effects.ts';
 import { EffectReader } from './reader.ts';
 
 /** Runs `change` as one command, checks that a replica gets the same data, and returns the logged ops. */
@@ -65,4 +65,8 @@ test(`long ranges of a large sorted set are removed exactly, also on a replica (
       expect(value?.type === 'zset' && [...value.scores].join()).toBe(model.join());
     }
   });
+});
+
+test('a series counts as expanding, because it can contain additions to a Bloom filter', () => {
+  expect([EFFECT.bloomAdd, EFFECT.series].map(mayExpand)).toEqual([true, true]);
 });
