@@ -62,6 +62,11 @@ test('a wrong password fails the preflight check before any member is created', 
 test('once the password matches, the cluster copies and follows the source', async () => {
   await source(OTHER_PASSWORD, 'config', 'set', 'requirepass', PASSWORD);
   await waitFor('True', 'Replicating');
+  // Replication needs only the primary, but `holdfast status` fails until every member is ready.
+  await eventually('every member is ready', 120_000, async () => {
+    expect((await namespace.cluster('shop')).status.shards).toMatchObject([{ state: 'available' }]);
+    return true;
+  });
   await source(PASSWORD, 'eval', WRITE, '0');
   const status = await terminal.paste(
     blockOf('docs/how-to/migrate-from-redis.md', 'holdfast status'),
