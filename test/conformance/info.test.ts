@@ -117,11 +117,12 @@ describe.skipIf(!hasServer('redis-7.2'))('compared with Redis 7.2', () => {
     ]);
   });
 
-  test('Redis knows every reported setting except those of the change feed and the built-in modules, and matches names in the same way', async () => {
+  test('Redis knows every reported setting except those of the change feed, the built-in modules and the zone, and matches names in the same way', async () => {
     const known = await configOf(theirs, '*');
     expect(Object.keys(await configOf(ours, '*')).filter((name) => !(name in known))).toEqual([
       'log-retention-bytes',
       'module-reply-dialect',
+      'availability-zone',
     ]);
     for (const patterns of [
       ['hash-max-*'],
