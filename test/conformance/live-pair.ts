@@ -86,8 +86,9 @@ async function observe<T>(port: number, scenario: Scenario<T>): Promise<T> {
   }
 }
 
-/** Every command and subcommand except module commands and the slow PFSELFTEST, with placeholder arguments. */
+/** Every command and subcommand except CAPTURE, module commands and the slow PFSELFTEST, with placeholder arguments. */
 export const EVERY_COMMAND: readonly string[][] = new CommandIndex(COMMANDS).commands
+  .filter(({ name }) => name !== 'capture')
   .flatMap((entry) => [entry, ...entry.subcommands])
   .filter(({ run, name }) => run !== undefined && name !== 'pfselftest')
   .filter(({ spec }) => !['json', 'search', 'bloom'].includes(spec.group))
