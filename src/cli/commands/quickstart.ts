@@ -113,6 +113,7 @@ function explainConnecting(cluster: LocalCluster): void {
   const [kind, made] = cluster.clusterMode
     ? ['Cluster', `[{ host: '127.0.0.1', port: ${port} }], { redisOptions: { tls: { ca } } }`]
     : ['Redis', `{ host: '127.0.0.1', port: ${port}, tls: { ca } }`];
+  print("  import { readFileSync } from 'node:fs';");
   print(`  import { ${kind} } from 'ioredis';`);
   print(`  const ca = readFileSync(${JSON.stringify(cluster.caFile)});`);
   print(`  new ${kind}(${made});`);
