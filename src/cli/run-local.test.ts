@@ -202,10 +202,29 @@ test('the partitions of a capture change neither in a running cluster nor across
   expect(await local('--once').ended).toBe(0);
 }, 240_000);
 
-test('status shows the backlog of a capture while the cluster runs', async () => {
+function status(...flags: string[]) {
   const args = [join(import.meta.dirname, 'main.ts'), 'status', 'shop', '--data', '.data'];
-  const status = (...flags: string[]) =>
-    spawnSync(process.execPath, [...args, ...flags], { cwd: folder, encoding: 'utf8' });
+  return spawnSync(process.execPath, [...args, ...flags], { cwd: folder, encoding: 'utf8' });
+}
+
+test('status reports a cluster as healthy only while all members are ready', async () => {
+  save(cluster('shop'));
+  await local().until('Running until Ctrl-C');
+  const healthy = {
+    status: 0,
+    stdout: expect.stringMatching(/^shop: healthy\n.*\(primary\) is ready/s),
+  };
+  expect(status()).toMatchObject(healthy);
+  const pid = Number(/process_id:(\d+)/.exec(String(await call(basePort, 'INFO', 'server')))?.[1]);
+  process.kill(pid, 'SIGSTOP');
+  const frozen = status();
+  process.kill(pid, 'SIGKILL');
+  expect(frozen.stdout).toMatch(/^shop: unhealthy\n.*shop-0001-001 is unreachable/s);
+  expect(frozen.status).toBe(1);
+  await expect.poll(() => status(), PATIENTLY).toMatchObject(healthy);
+}, 240_000);
+
+test('status shows the backlog of a capture while the cluster runs', async () => {
   save(cluster('shop', { changeCaptures: [{ name: 'orders', groups: ['warehouse'] }] }));
   const run = local();
   await run.until('Running until Ctrl-C');

@@ -7,7 +7,7 @@ import { untilInterrupted } from '#cli/terminal.ts';
 import { checklistOf, hasAlertRules } from '#management/checklist.ts';
 import { findCluster, type Kube, listClusters } from '#management/kube.ts';
 import { inspectCluster } from '#management/status.ts';
-import { localStatus } from './following/local.ts';
+import { localStatus } from './local-status.ts';
 
 export const status: Subcommand = {
   group: 'inspect',

@@ -12,7 +12,11 @@ const MEMORY = {
 };
 
 /** Lists the primaries without eviction whose used fraction of `maxmemory` is in [from, to). */
-function primariesUsing({ metrics }: ObservedCluster, from: number, to: number): string {
+function primariesUsing(
+  { metrics }: Pick<ObservedCluster, 'metrics'>,
+  from: number,
+  to: number,
+): string {
   const found = [...metrics].filter(([, { role, evicts, memoryBytes, maxmemoryBytes }]) => {
     const used = maxmemoryBytes === 0 ? 0 : memoryBytes / maxmemoryBytes;
     return role === 'primary' && !evicts && used >= from && used < to;
@@ -20,7 +24,7 @@ function primariesUsing({ metrics }: ObservedCluster, from: number, to: number):
   return truncatedList(found.map(([name]) => name).sort());
 }
 
-export function fullMemory(observed: ObservedCluster): readonly Finding[] {
+export function fullMemory(observed: Pick<ObservedCluster, 'metrics'>): readonly Finding[] {
   const names = primariesUsing(observed, 1, Infinity);
   const message = `the memory is full on ${names}, so writes that need memory are rejected`;
   return names === '' ? [] : [{ ...MEMORY, reason: 'MemoryFull', message }];
