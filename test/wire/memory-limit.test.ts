@@ -69,7 +69,8 @@ function newCluster(): LocalCluster {
 }
 
 async function portsOf(role: 'primary' | 'replica'): Promise<{ client: number; sentinel: number }> {
-  const primary = await cluster.primaryOf('0001');
+  // A status request can time out while the member closes the connections of the previous test.
+  const primary = await vi.waitUntil(() => cluster.primaryOf('0001'), 10_000);
   const found = cluster
     .members()
     .find(({ kind, name }) => kind === 'data' && (name === primary) === (role === 'primary'));
