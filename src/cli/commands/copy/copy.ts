@@ -17,7 +17,7 @@ const STATE_FILE = 'holdfast-copy.state';
 export const copy: Subcommand = {
   group: 'migrate',
   summary: 'Copy keys from or to Redis, without replication',
-  synopsis: 'copy SOURCE TARGET [--writes-stopped] [--mirror] [--capture NAME]',
+  synopsis: 'copy SOURCE TARGET [--writes-stopped] [--mirror]',
   description: [
     'Copy all keys, function libraries and search indexes, then copy changes until you confirm that writes to the source have stopped. The copy ends with a full comparison. To resume an interrupted copy, run the same command again.',
     SIDES_HELP,
