@@ -99,9 +99,10 @@ describe.each([false, true])(`with tiering: %s (SEED=${SEED})`, (hasTier) => {
     const digest = keyspace.digest();
     const { memoryBytes } = keyspace;
 
-    const failing = ['MGET', 'large', 'large', 'large'];
-    host.serving.replies.maxBytes = 2 * MIB;
-    host.limits = { ...host.limits, replyBytes: 2 * MIB };
+    const failing = [
+      'MGET',
+      ...Array<string>(2 * Math.ceil(host.limits.replyBytes / MIB)).fill('large'),
+    ];
     expect(exec(client, [...commands, failing])).toMatch(/^-EXECABORT .* reply exceeds/);
     expect(client.send(...scriptOf([...commands, failing]))).toMatch(/^-.*reply/);
     expect([keyspace.digest(), host.reloads]).toEqual([digest, 0]);
