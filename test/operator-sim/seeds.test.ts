@@ -44,6 +44,12 @@ test.for([
   );
 });
 
+test.for([
+  [101_582_286, 'the key Secret and a claim are deleted while encryption is being switched on'],
+] as const)('autoscaling seed %i keeps the rules: %s', { timeout: 300_000 }, async ([seed]) => {
+  expect(await simulate('--autoscaling', seed)).toContain('1 seeds, 0 with violations');
+});
+
 test('a seed repeats its run, whichever seeds came before it', async () => {
   const [, first, , again] = (await simulate('--trace', 7, 8, 7, 9)).split(/^ +0 create \{/m);
   expect(first).toContain('revert all mistakes');

@@ -10,7 +10,7 @@ import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { LABELS } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { truncatedList } from '#api/truncated-list.ts';
-import { fieldAt, isRecord, listAt, stringAt } from '#kube/object.ts';
+import { fieldAt, isRecord } from '#kube/object.ts';
 import type { KubeObject } from '#kube/object.ts';
 import type { CaptureDefinition } from '#protocol/capture/definition.ts';
 import {
@@ -19,7 +19,6 @@ import {
   whyCapturesDoNotFit,
 } from '#control/capture/decide.ts';
 import { splitNames } from '#control/resources/certificate-names.ts';
-import { ENCRYPTION_VOLUME } from '#control/resources/member.ts';
 import {
   capacityBytesOf,
   dataResources,
@@ -47,7 +46,7 @@ import { containerOf, keptEngineVersion } from './rollout/engine-version.ts';
 import { decideImage, type ImageDecision } from './rollout/image.ts';
 import { zoneSpreadOf } from './scheduling/live-spread.ts';
 import { adoptionProblem } from './storage/adoption.ts';
-import { claimsOf, clusterIdOf } from './storage/claims.ts';
+import { claimsOf, clusterIdOf, isEncrypted } from './storage/claims.ts';
 import { evaluateTiering, imageRefusals, whyCapacityForbids } from './storage/tiering.ts';
 import { classOf, isReplaceable, largestSize, mayHoldData } from './storage/unbound-claims.ts';
 
@@ -274,11 +273,6 @@ function evaluateRestoreSource({ restore, live }: Observed, isNew: boolean): rea
   if (!isNew || restore === null || restore.origin !== null) return [];
   if (restore.archive !== undefined) return [{ reason: 'NoPlace', message: restore.problem }];
   return [{ reason: 'SnapshotNotReady', message: `snapshotName: ${restore.problem}` }];
-}
-
-function isEncrypted(set: KubeObject): boolean {
-  const volumes = listAt(set, 'spec', 'template', 'spec', 'volumes');
-  return volumes.some((volume) => stringAt(volume, 'name') === ENCRYPTION_VOLUME);
 }
 
 /** More memory counts only after the members have restarted, because a larger reservation would displace their keys. */

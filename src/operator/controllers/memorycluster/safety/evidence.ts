@@ -3,10 +3,12 @@ import { ANNOTATIONS, peerTlsSecretName } from '#api/names.ts';
 import type { Evidence, MemberEvidence } from '#control/safety/gate.ts';
 import { parseMemberName, type Member } from '#control/topology/members.ts';
 import { fieldAt, type KubeObject, stringAt } from '#kube/object.ts';
+import { setsOf } from '#operator/controllers/memorycluster/membership/member-list.ts';
 import type { Observed, ObservedMember } from '#operator/controllers/memorycluster/observed.ts';
 import { knownClusterId } from '#operator/controllers/memorycluster/records/records.ts';
 import {
   allClaimsOf,
+  isEncrypted,
   isRetired,
   isTerminating,
   listedIn,
@@ -21,8 +23,10 @@ export function evidenceOf(observed: Observed): Evidence {
     allClaimsOf(observed),
     ({ metadata }) => memberOf(metadata.name)?.name,
   );
+  // Once one member is encrypted, every new pod mounts the Secret, even if its files need no key yet.
+  const mountsKeys = observed.encryption !== null && setsOf(observed).some(isEncrypted);
   const members = [...observed.members.values()].flatMap((seen) =>
-    memberEvidence(observed, seen, claims.get(seen.name) ?? []),
+    memberEvidence(observed, seen, claims.get(seen.name) ?? [], mountsKeys),
   );
   return {
     clusterId: knownClusterId(observed),
@@ -37,6 +41,7 @@ function memberEvidence(
   observed: Observed,
   { name, pod, status }: ObservedMember,
   claims: readonly KubeObject[],
+  mountsKeys: boolean,
 ): readonly MemberEvidence[] {
   const member = parseMemberName(name);
   if (member === undefined) return [];
@@ -54,7 +59,7 @@ function memberEvidence(
       volume: volumeOf(mounted, claims),
       wasEmpty: claims.every(isMarkedEmpty),
       process: isStopped ? 'stopped' : pod.ready ? 'ready' : 'running',
-      missingSecret: missingSecret(observed, member, needed.length > 0),
+      missingSecret: missingSecret(observed, member, mountsKeys || needed.length > 0),
       missingKeys: needed
         .filter((key) => !digests.includes(key.split(':')[1]))
         .map((key) => key.split(':')[0]),
@@ -74,9 +79,9 @@ function volumeOf(
 function missingSecret(
   { object, encryption, certificates }: Observed,
   { name, kind }: Member,
-  isEncrypted: boolean,
+  needsKeys: boolean,
 ): string | undefined {
-  if (isEncrypted && encryption?.keys === undefined)
+  if (needsKeys && encryption?.keys === undefined)
     return stringAt(object, 'spec', 'storage', 'encryption', 'secretName');
   if (kind === 'data' && certificates.given?.ca === '')
     return stringAt(object, 'spec', 'tls', 'secretName');

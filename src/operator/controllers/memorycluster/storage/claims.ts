@@ -1,8 +1,9 @@
 /** Reads the names, labels and annotations of the members' claims. Pure. */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { ANNOTATIONS, LABELS } from '#api/names.ts';
+import { ENCRYPTION_VOLUME } from '#control/resources/member.ts';
 import { parseMemberName } from '#control/topology/members.ts';
-import { itemNamed, type KubeObject, stringAt } from '#kube/object.ts';
+import { itemNamed, type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { mayHoldData } from './unbound-claims.ts';
 
@@ -37,6 +38,12 @@ export function templateClaim(set: KubeObject | undefined): string {
     'persistentVolumeClaim',
     'claimName',
   );
+}
+
+/** True if the next pod of a StatefulSet encrypts the files on its claim. */
+export function isEncrypted(set: KubeObject): boolean {
+  const volumes = listAt(set, 'spec', 'template', 'spec', 'volumes');
+  return volumes.some((volume) => stringAt(volume, 'name') === ENCRYPTION_VOLUME);
 }
 
 export function isMarkedEmpty({ metadata }: KubeObject): boolean {
