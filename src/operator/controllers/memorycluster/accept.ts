@@ -371,9 +371,21 @@ function whyMemoryCannotChange(
   );
   if (unmeasured.length > 0)
     return `${stays}: the data size of shard ${truncatedList(unmeasured)} is currently unknown`;
-  if (is >= was) return '';
+  if (is >= was || !anyMemberExceeds(observed, sets, limits.memory)) return '';
   const why = (capacityBytes > 0 ? whyTooSmallForIneligible : whyTooSmall)(statuses, is);
   return why === '' ? '' : `${stays}: ${why}`;
+}
+
+/** Returns false if no member of a formed shard has a higher limit yet, as when that limit fits no node. */
+function anyMemberExceeds(
+  { records }: Observed,
+  sets: readonly KubeObject[],
+  limit: string,
+): boolean {
+  const limits = sets
+    .filter(({ metadata: { labels = {} } }) => records.has(labels[LABELS.shard] ?? ''))
+    .flatMap((set) => liveResources([set], 'data').limits.memory ?? []);
+  return limits.length === 0 || limits.some((one) => bytesOf(one) > bytesOf(limit));
 }
 
 /** Returns true if no data member of the shard can be scheduled. A lower limit may be the only way to start one. */
