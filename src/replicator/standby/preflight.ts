@@ -1,6 +1,7 @@
 /** Opens the newest base backup as the initial copy of a standby, and checks that the standby can hold it. */
 import type { Archive } from '#backup/archive/archive.ts';
-import { refuseLaterLibraries, refuseUnfit } from '#backup/job/restore.ts';
+import { refuseLaterLibraries } from '#backup/job/restore.ts';
+import { refuseUnfit } from '#backup/job/restore-fit.ts';
 import { openContent } from '#backup/job/restore-source.ts';
 import type { Coverage } from '#backup/timeline/windows.ts';
 import type { ReplicatorConfig } from '#protocol/replicator/config.ts';
