@@ -8,7 +8,7 @@ import { isRunning, readFollowRecord } from '#local/following/record.ts';
 import { findClusterFiles } from '#local/following/request-store.ts';
 import { followView } from '#management/model/following.ts';
 import { fullMemory } from '#management/model/metric-findings.ts';
-import { type LocalForm, localForm } from './following/local.ts';
+import { type LocalForm, localForm } from './local-form.ts';
 
 const HEALTHY_REASONS = ['Replicating', 'Demoted', 'Promoted'];
 
