@@ -224,6 +224,26 @@ test('status reports a cluster as healthy only while all members are ready', asy
   await expect.poll(() => status(), PATIENTLY).toMatchObject(healthy);
 }, 240_000);
 
+test('status reports a cluster as unhealthy while its archive cannot be written', async () => {
+  const backups = { volumeClaim: { name: 'backups' } };
+  save(cluster('shop', { backups, pointInTimeRecovery: { retentionDays: 1, intervalSeconds: 1 } }));
+  await local().until('Running until Ctrl-C');
+  await expect.poll(() => status().status, PATIENTLY).toBe(0);
+  const volume = join(folder, '.data', 'volume.backups');
+  await expect.poll(() => existsSync(volume), PATIENTLY).toBe(true);
+  renameSync(volume, `${volume}.away`);
+  writeFileSync(volume, '');
+  await call(basePort, 'SET', 'greeting', 'hello');
+  const failing = {
+    status: 1,
+    stdout: expect.stringMatching(/^shop: unhealthy\n +ArchiveFailing: cannot write/),
+  };
+  await expect.poll(() => status(), { ...PATIENTLY, interval: 1000 }).toMatchObject(failing);
+  rmSync(volume);
+  renameSync(`${volume}.away`, volume);
+  await expect.poll(() => status().status, PATIENTLY).toBe(0);
+}, 300_000);
+
 test('status shows the backlog of a capture while the cluster runs', async () => {
   save(cluster('shop', { changeCaptures: [{ name: 'orders', groups: ['warehouse'] }] }));
   const run = local();

@@ -3,6 +3,7 @@
  * name, synced and renamed, so a crash leaves either the old or the new version.
  *
  *   DIR/<cluster>/state.json                    ports, settings revision
+ *   DIR/<cluster>/problems.json                 problems of the running cluster, for holdfast status
  *   DIR/<cluster>/ca.crt                        CA for clients (TLS only)
  *   DIR/<cluster>/encryption-key                key of spec.storage.encryption
  *   DIR/<cluster>/recover                       a pending recovery request (recovery.ts)
@@ -47,6 +48,7 @@ export const clusterFiles = (directory: string, cluster: string) => {
   return {
     root,
     state: join(root, 'state.json'),
+    problems: join(root, 'problems.json'),
     caForClients: join(root, 'ca.crt'),
     pki: join(root, 'pki'),
     backupJobTls: join(root, 'courier'),

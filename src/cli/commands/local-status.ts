@@ -4,6 +4,7 @@ import { captureLines } from '#cli/format/tree.ts';
 import { wantsJson, writeJson } from '#cli/kube.ts';
 import { EXIT, type ParsedFlags } from '#cli/subcommand.ts';
 import { inspectMembers, type LocalMembers } from '#local/control-plane/member-metrics.ts';
+import { readProblems } from '#local/control-plane/problem-file.ts';
 import { isRunning, readFollowRecord } from '#local/following/record.ts';
 import { findClusterFiles } from '#local/following/request-store.ts';
 import { followView } from '#management/model/following.ts';
@@ -14,7 +15,7 @@ const HEALTHY_REASONS = ['Replicating', 'Demoted', 'Promoted'];
 
 export const localStatus: LocalForm = localForm(
   'status',
-  'With `--data`, show the members of a local cluster, its change capture backlog, and how it follows its source: the preflight findings, the progress and the lag.',
+  'With `--data`, show the members and problems of a local cluster, its change capture backlog, and how it follows its source: the preflight findings, the progress and the lag.',
   {},
   printStatus,
 );
@@ -29,7 +30,7 @@ async function printStatus(directory: string, name: string, options: ParsedFlags
   const running = isRunning(record) || metrics.size > 0;
   // The captures of a following cluster start at its promotion.
   const closed = follow && condition.reason !== 'Promoted' ? 0 : (captures?.closedStreams ?? 0);
-  const problems = running ? problemsOf(inspected, closed) : [];
+  const problems = running ? [...problemsOf(inspected, closed), ...readProblems(files)] : [];
   const healthy =
     running && problems.length === 0 && (!follow || HEALTHY_REASONS.includes(condition.reason));
   const stopped = follow ? 'not running; this is its last state' : 'not running';

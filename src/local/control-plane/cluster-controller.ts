@@ -30,6 +30,7 @@ import { runCommands } from './commands.ts';
 import { announce, type PlaneContext, readObjects } from './context.ts';
 import { deletionBlocker } from './deletion.ts';
 import type { EventNote } from './file-store.ts';
+import { ProblemFile } from './problem-file.ts';
 import type { StartedCluster, StartOptions } from './start-options.ts';
 
 /** The delay after a failed start doubles between these bounds. */
@@ -49,6 +50,7 @@ export class ClusterController implements StartedCluster {
   hasStarted = false;
   readonly #context: ClusterContext;
   readonly #files: ClusterFiles;
+  readonly #problems: ProblemFile;
   #run: ClusterRun | null = null;
   #wanted: ClusterDefinition | null = null;
   /** The reason why the last start failed; '' after a successful one. */
@@ -64,6 +66,7 @@ export class ClusterController implements StartedCluster {
   constructor(context: ClusterContext, name: string) {
     this.#context = context;
     this.#files = clusterFiles(context.directory, name);
+    this.#problems = new ProblemFile(this.#files);
   }
 
   get members(): readonly LocalMember[] {
@@ -122,6 +125,7 @@ export class ClusterController implements StartedCluster {
       (status.runningCommands ?? []).length > 0 && status.phase !== 'snapshotting';
     if (isSettled && this.#isRestarting) status = { ...status, phase: 'updating' };
     store.writeStatus(object, status);
+    if (this.#run?.isStarted === true) this.#problems.update(status.conditions);
     if (definition === null)
       this.#context.onEvent?.(object.metadata.name, { type: 'start-failed', message: failure });
     this.#announceStatus(object, status);

@@ -103,6 +103,7 @@ export async function removeFolder(files: ClusterFiles, cluster: string): Promis
     files.encryptionKey,
     files.removedKeys,
     files.recovery,
+    files.problems,
     files.state,
   ]) {
     removeFile(path);

@@ -247,7 +247,7 @@ function isFollowingFault(condition: ConditionValue): boolean {
   return condition.type === 'Following' && findingOf(condition).remedy !== '';
 }
 
-function problemsOf(conditions: readonly ConditionValue[]): readonly Finding[] {
+export function problemsOf(conditions: readonly ConditionValue[]): readonly Finding[] {
   const found = PROBLEMS.flatMap((type) =>
     conditions.filter(
       (one) =>

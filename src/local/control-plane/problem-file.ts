@@ -1,0 +1,40 @@
+/**
+ * Passes the problems in a cluster's conditions to `holdfast status`, which runs in another process. The file exists
+ * only while the cluster has such a problem.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { ConditionValue } from '#api/schema/blocks.ts';
+import { errorCode } from '#kube/errors.ts';
+import { type ClusterFiles, readJson, removeFile, writeFile } from '#local/files.ts';
+import { problemsOf } from '#management/model/cluster.ts';
+
+/** `holdfast status` has more recent facts about these, from the members and the record of following. */
+const CHECKED_DIRECTLY = ['QuorumHealthy', 'MembersReachable', 'Following'];
+
+export function readProblems(files: ClusterFiles): readonly string[] {
+  return (readJson(files.problems) as readonly string[] | null) ?? [];
+}
+
+export class ProblemFile {
+  readonly #path: string;
+  /** Null until the first update, because a killed process may have left the file. */
+  #written: readonly string[] | null = null;
+
+  constructor(files: ClusterFiles) {
+    this.#path = files.problems;
+  }
+
+  update(conditions: readonly ConditionValue[]): void {
+    const relevant = conditions.filter(({ type }) => !CHECKED_DIRECTLY.includes(type));
+    const messages = problemsOf(relevant).map(({ reason, message }) => `${reason}: ${message}`);
+    if (isDeepStrictEqual(messages, this.#written)) return;
+    try {
+      if (messages.length === 0) removeFile(this.#path);
+      else writeFile(this.#path, `${JSON.stringify(messages)}\n`);
+      this.#written = messages;
+    } catch (error) {
+      // The members report a full disk, and the cluster must still be reconciled.
+      if (errorCode(error) !== 'ENOSPC') throw error;
+    }
+  }
+}
