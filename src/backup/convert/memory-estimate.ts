@@ -4,9 +4,10 @@
  * follow the layouts in storage/data; job/restore-memory.slow.test.ts compares the result with a real keyspace.
  */
 import type { ByteRange } from '#base/byte-range.ts';
-import { ByteReader } from '#base/bytes.ts';
+import { ByteReader, utf8 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { SLOT_COUNT, type SlotRange } from '#base/slot.ts';
+import { keyPrefixOf } from '#protocol/capture/names.ts';
 import { blockBytes } from '#storage/data/arena.ts';
 import { SINGLE_HEADER_BYTES } from '#storage/data/json/page-map.ts';
 import { ID_BYTES, PART } from '#storage/data/stream/parts.ts';
@@ -62,6 +63,12 @@ function lengthOf({ start, end }: ByteRange): number {
   return end - start;
 }
 
+function startsWith(key: ByteRange, prefix: Uint8Array): boolean {
+  return (
+    lengthOf(key) >= prefix.length && prefix.every((byte, at) => key.bytes[key.start + at] === byte)
+  );
+}
+
 /** The estimated bytes of each slot. */
 export interface SlotMemory {
   readonly loaded: Float64Array;
@@ -87,6 +94,15 @@ export class MemoryEstimate {
   /** The values that arrive in parts, by the result of `keepOpen`. */
   readonly #open = new Map<number, ValueSize>();
   #keptOpen = 0;
+  readonly #capturePrefixes: readonly Uint8Array[];
+  /** The bytes that the keys of each change capture take in each slot. */
+  readonly captureBytes: readonly Float64Array[];
+
+  /** @param captures the names of the captures for {@link captureBytes} */
+  constructor(captures: readonly string[] = []) {
+    this.#capturePrefixes = captures.map((name) => utf8(keyPrefixOf(name)));
+    this.captureBytes = captures.map(() => new Float64Array(SLOT_COUNT));
+  }
 
   /** Returns a visitor that counts each record and passes it to `next`. */
   observe(next: RecordVisitor): RecordVisitor {
@@ -176,11 +192,17 @@ export class MemoryEstimate {
   #begin(head: RecordHead, key: ByteRange, size: number): void {
     this.#value = this.#whole;
     this.#value.begin(head, key, size);
+    // The events are in streams. The other keys of a capture are outside its reservation.
+    this.#value.capture =
+      head.type === TYPE_STREAM
+        ? this.#capturePrefixes.findIndex((prefix) => startsWith(key, prefix))
+        : -1;
   }
 
   #count(value: ValueSize): void {
     const { table, expiryBytes, loadedBytes } = value;
     this.#keys[table]++;
+    if (value.capture >= 0) this.captureBytes[value.capture][table] += loadedBytes;
     this.#loadedBytes[table] += loadedBytes + expiryBytes;
     this.#residentBytes[table] += (value.maySpill ? value.stubBytes : loadedBytes) + expiryBytes;
   }
@@ -189,6 +211,8 @@ export class MemoryEstimate {
 /** Adds up the size of one key and its value. */
 class ValueSize {
   table = 0;
+  /** The index of the change capture that owns the key, or -1. */
+  capture = -1;
   expiryBytes = 0;
   #type: ValueType = TYPE_STRING;
   #hasFieldExpiry = false;

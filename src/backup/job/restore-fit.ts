@@ -1,7 +1,7 @@
 /** Refuses a restore whose data does not fit the members of the new cluster. Each check throws `DoesNotFit`. */
 import { MemoryEstimate, sumOfSlots } from '#backup/convert/memory-estimate.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import type { CheckTask, MemoryLimits } from '#protocol/backup/task.ts';
+import type { CheckTask, MemoryLimits, RestoreLimits } from '#protocol/backup/task.ts';
 import { loadableBytes } from '#protocol/config/budget.ts';
 import { fitsBackfill } from '#storage/keyspace/index-catalog.ts';
 import type { RecordPartVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
@@ -10,10 +10,15 @@ import type { Content } from './restore-source.ts';
 
 /** A check of the resident limit visits every slot, so it runs only after this many bytes of the source. */
 const RESIDENT_CHECK_BYTES = 16 << 20;
+/** Covers the error of the estimates, so that the backup of a full shard fits a shard with the same captures. */
+const RESERVATION_TOLERANCE = 1.02;
+/** The estimate for a stream omits the free space in its blocks. */
+const EVENT_GROWTH = 1.15;
+const ALL_SLOTS = [[0, SLOT_COUNT - 1]] as const;
 
 /** Rejects a backup that cannot fit the new cluster, before any data is transferred. */
 export function refuseUnfit(
-  task: Pick<CheckTask, 'clusterMode'> & MemoryLimits,
+  task: Pick<CheckTask, 'clusterMode'> & RestoreLimits,
   shards: CheckTask['shards'],
   content: Content,
 ): void {
@@ -25,37 +30,76 @@ export function refuseUnfit(
   for (const { name, slots } of shards) {
     checkFit(content, name, content.memoryFor(slots), task);
     checkResident(content, name, content.residentFor(slots), task);
+    if (content.kind === 'rdb') checkReservations(name, content.memoryFor(slots), task, []);
   }
 }
 
-interface ResidentCounter {
+interface RecordCounter {
   readonly visitor: RecordPartVisitor;
-  /** Throws `DoesNotFit` if a shard exceeds the resident limit. */
+  /** Checks the resident limit of each shard. */
   checkAfter(sourceBytes: number): void;
+  /** Also checks the reservations. Call it after the last record. */
+  finish(): void;
 }
 
-/** Counts the data of a backup that stays in memory. Returns null without data tiering, and for RDB files. */
-export function residentCounter(
-  limits: MemoryLimits,
+/**
+ * Counts what a manifest does not record: the data that stays in memory, and the events of change captures. Returns
+ * null if the new cluster has neither data tiering nor a capture, and for RDB files.
+ */
+export function recordCounter(
+  limits: RestoreLimits,
   shards: CheckTask['shards'],
   content: Content,
-): ResidentCounter | null {
-  if (!limits.maxResidentBytes || content.kind === 'rdb') return null;
-  const estimate = new MemoryEstimate();
+): RecordCounter | null {
+  const { maxResidentBytes, reservations = [] } = limits;
+  if ((!maxResidentBytes && reservations.length === 0) || content.kind === 'rdb') return null;
+  const estimate = new MemoryEstimate(reservations.map(({ name }) => name));
   let uncheckedBytes = 0;
-  return {
-    visitor: estimate.snapshotVisitor(),
-    checkAfter(sourceBytes) {
-      uncheckedBytes += sourceBytes;
-      if (uncheckedBytes < RESIDENT_CHECK_BYTES) return;
-      uncheckedBytes = 0;
-      const { resident } = estimate.bySlot();
-      for (const { name, slots } of shards) {
-        const bytes = content.residentFor(slots) + sumOfSlots(resident, slots);
-        checkResident(content, name, bytes, limits);
-      }
-    },
+  const checkAfter = (sourceBytes: number): void => {
+    uncheckedBytes += sourceBytes;
+    if (uncheckedBytes < RESIDENT_CHECK_BYTES) return;
+    uncheckedBytes = 0;
+    const { resident } = estimate.bySlot();
+    for (const { name, slots } of shards) {
+      const bytes = content.residentFor(slots) + sumOfSlots(resident, slots);
+      checkResident(content, name, bytes, limits);
+    }
   };
+  const finish = (): void => {
+    checkAfter(Infinity);
+    // The manifest has the exact total, but its shares follow the size of the files, which overstates streams.
+    const { loaded } = estimate.bySlot();
+    const scale = content.memoryFor(ALL_SLOTS) / (sumOfSlots(loaded, ALL_SLOTS) || Infinity);
+    for (const { name, slots } of shards) {
+      const eventBytes = estimate.captureBytes.map(
+        (bytes) => EVENT_GROWTH * sumOfSlots(bytes, slots),
+      );
+      checkReservations(name, scale * sumOfSlots(loaded, slots), limits, eventBytes);
+    }
+  };
+  return { visitor: estimate.snapshotVisitor(), checkAfter, finish };
+}
+
+/**
+ * Without this check, a capture's reservation would make an eviction policy delete restored keys.
+ * @param eventBytes the restored events of each capture, which already use a part of its reservation
+ */
+function checkReservations(
+  shard: string,
+  dataBytes: number,
+  { maxmemoryBytes, reservations = [] }: RestoreLimits,
+  eventBytes: readonly number[],
+): void {
+  const reservedBytes = reservations.reduce(
+    (sum, { maxBytes }, at) => sum + Math.max(0, maxBytes - (eventBytes.at(at) ?? 0)),
+    0,
+  );
+  if (reservedBytes === 0 || dataBytes + reservedBytes <= maxmemoryBytes * RESERVATION_TOLERANCE)
+    return;
+  const what =
+    `shard ${shard} would take about ${mebibytes(dataBytes)}, its change captures reserve ${mebibytes(reservedBytes)} more, ` +
+    `and its members have ${mebibytes(maxmemoryBytes)}: more shards, more memory or a lower maxBytes in spec.changeCaptures are needed`;
+  throw new BackupJobError('DoesNotFit', what);
 }
 
 /**
@@ -64,7 +108,7 @@ export function residentCounter(
  */
 export function memoryPerSnapshotByte(content: Content): number {
   if (content.kind === 'rdb') return 0;
-  const memoryBytes = content.memoryFor([[0, SLOT_COUNT - 1]]);
+  const memoryBytes = content.memoryFor(ALL_SLOTS);
   return memoryBytes === 0 ? 1 : Math.min(1, memoryBytes / content.totalBytes);
 }
 

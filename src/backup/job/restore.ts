@@ -5,7 +5,7 @@
 import type {
   CheckTask,
   InitialSnapshotResult,
-  MemoryLimits,
+  RestoreLimits,
   RestoreTask,
   ShardAccess,
 } from '#protocol/backup/task.ts';
@@ -17,7 +17,7 @@ import { isAtLeast } from '#base/engine-version.ts';
 import { BackupJobError } from './errors.ts';
 import { clientsOf } from './members.ts';
 import { Progress, type Reporter } from './progress.ts';
-import { checkFit, memoryPerSnapshotByte, refuseUnfit, residentCounter } from './restore-fit.ts';
+import { checkFit, memoryPerSnapshotByte, recordCounter, refuseUnfit } from './restore-fit.ts';
 import { type Content, openContent } from './restore-source.ts';
 import { SnapshotDelivery } from './snapshot-delivery.ts';
 
@@ -37,7 +37,7 @@ export async function restore(task: RestoreTask, store: Store, emit: Reporter): 
 
 /** Builds and uploads the initial snapshots. An error that `progress` throws cancels the upload. */
 export async function uploadContent(
-  task: Pick<RestoreTask, 'cluster' | 'clusterMode'> & MemoryLimits,
+  task: Pick<RestoreTask, 'cluster' | 'clusterMode'> & RestoreLimits,
   content: Content,
   progress: Progress,
   headOf?: (shard: ShardAccess) => NewShard['head'],
@@ -66,14 +66,14 @@ export async function uploadContent(
       await Promise.all(deliveries.map((delivery) => delivery.send(all)));
     };
     progress.expect(content.totalBytes);
-    const resident = residentCounter(task, cluster.shards, content);
+    const counter = recordCounter(task, cluster.shards, content);
     const after = async (bytes: number): Promise<void> => {
-      resident?.checkAfter(bytes);
+      counter?.checkAfter(bytes);
       await sendAll(false);
       progress.done(bytes);
     };
-    await content.streamInto(reshape, after, resident?.visitor);
-    resident?.checkAfter(Infinity);
+    await content.streamInto(reshape, after, counter?.visitor);
+    counter?.finish();
     const results = reshape.finish();
     await sendAll(true);
     await Promise.all(deliveries.map((delivery, i) => delivery.finish(results[i].digest)));

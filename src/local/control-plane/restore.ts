@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type BackupLocation, describeLocation, hasLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import { effectiveLimits } from '#protocol/backup/fit.ts';
+import { effectiveLimits, restoreLimits } from '#protocol/backup/fit.ts';
 import { clusterIdIn } from '#protocol/backup/names.ts';
 import type { Access, ClusterAccess } from '#protocol/backup/task.ts';
 import { type OpenLocation, replayMemory } from '#local/backups/backup-job.ts';
@@ -65,7 +65,7 @@ export async function prepareRestore(
   const source = {
     manifest,
     clusterMode,
-    ...memoryLimits(definition),
+    ...restoreLimits(memoryLimits(definition), definition.captures),
     expiry: restoreFrom?.expiry ?? 'keep',
     nowMs: Date.now(),
   };

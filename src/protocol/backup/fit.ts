@@ -1,8 +1,9 @@
 /** Estimates the memory that a backup needs in the shards of a new cluster, before any data is transferred. */
 import type { SlotRange } from '#base/slot.ts';
+import type { CaptureDefinition } from '#protocol/capture/definition.ts';
 import { type AddressUnit, addressUnitFor, unitGrowth } from '#protocol/config/address-unit.ts';
 import { GROUP_SLOTS, type Manifest } from './manifest.ts';
-import type { MemoryLimits } from './task.ts';
+import type { MemoryLimits, RestoreLimits } from './task.ts';
 
 /** Returns the memory that a member has for keys and values. It determines the address unit and the largest value. */
 export function residentBytesOf({ maxmemoryBytes, maxResidentBytes }: MemoryLimits): number {
@@ -14,6 +15,15 @@ export function residentBytesOf({ maxmemoryBytes, maxResidentBytes }: MemoryLimi
  */
 export function limitFields({ maxmemoryBytes, maxResidentBytes }: MemoryLimits): MemoryLimits {
   return maxResidentBytes ? { maxmemoryBytes, maxResidentBytes } : { maxmemoryBytes };
+}
+
+/** Like {@link limitFields}, with the reservations of the new cluster's change captures. */
+export function restoreLimits(
+  limits: MemoryLimits,
+  captures: readonly CaptureDefinition[],
+): RestoreLimits {
+  const reservations = captures.map(({ name, maxBytes }) => ({ name, maxBytes }));
+  return { ...limitFields(limits), ...(captures.length > 0 && { reservations }) };
 }
 
 /** Returns the limits in a cluster's `status.effective`, or null if it has none yet. */

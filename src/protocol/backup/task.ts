@@ -2,6 +2,7 @@
  * Defines the protocol between a backup job and the program that starts it (the operator, local mode or the CLI). The
  * job reads its task from a JSON file and writes reports as JSON lines to standard output.
  */
+import type { CaptureDefinition } from '#protocol/capture/definition.ts';
 import type { SlotRange } from '#base/slot.ts';
 import type { ArchiveReport, ArchiveTask } from './archive-tasks.ts';
 import type { Manifest } from './manifest.ts';
@@ -99,7 +100,12 @@ export interface MemoryLimits {
   readonly maxResidentBytes?: number | undefined;
 }
 
-export interface RestoreTask extends Access, MemoryLimits {
+export interface RestoreLimits extends MemoryLimits {
+  /** The part of `maxmemoryBytes` that each change capture will reserve. Absent without captures. */
+  readonly reservations?: readonly Pick<CaptureDefinition, 'name' | 'maxBytes'>[];
+}
+
+export interface RestoreTask extends Access, RestoreLimits {
   readonly task: 'restore';
   /** Object name of the manifest, of an RDB file, or of a folder of RDB files (ending in a slash). */
   readonly manifest: string;

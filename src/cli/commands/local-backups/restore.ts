@@ -27,6 +27,7 @@ import { loadManifests } from '#local/manifest/manifest.ts';
 import { selfContained } from '#local/manifest/problems.ts';
 import { newShardsOf, sourceOf } from '#local/member-access.ts';
 import { memoryLimits } from '#local/member-arguments.ts';
+import { restoreLimits } from '#protocol/backup/fit.ts';
 import { readBasePort, RUN_OPTIONS } from '#cli/commands/local.ts';
 import type { LocalRun } from '#cli/run-local.ts';
 
@@ -166,7 +167,7 @@ function taskFields(
   return {
     ...backup,
     clusterMode,
-    ...memoryLimits(definition),
+    ...restoreLimits(memoryLimits(definition), definition.captures),
     expiry,
     nowMs: Date.now(),
   };

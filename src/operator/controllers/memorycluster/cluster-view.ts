@@ -111,7 +111,12 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   // A shard that is added to an existing cluster starts empty, even if the cluster was restored from a backup.
   const isNew = planned.some(({ slots }) => slots !== null);
   const restoration = isNew
-    ? planRestoration(observed, context, { clusterId, limits: memory, now })
+    ? planRestoration(observed, context, {
+        clusterId,
+        limits: memory,
+        captures: intent.captures,
+        now,
+      })
     : null;
   const seeding = isNew ? planSeeding(observed, context) : null;
   const snapshotDigests = (restoration ?? seeding)?.snapshotDigests ?? new Map();

@@ -190,6 +190,15 @@ test('a restore job with a problem is replaced when its pod settings change', ()
   expect(changes('failed quota', limited)).toContain('delete-backup-job');
 });
 
+test('the restore task has the reservations of the accepted change captures', () => {
+  const taskWith = (maxBytes: string) => {
+    const spec = { ...SPEC, changeCaptures: [{ name: 'orders', maxBytes }] };
+    return requestedJob(waiting(undefined, () => null, spec)).task;
+  };
+  expect(taskWith('8Mi')).toMatchObject({ reservations: [{ name: 'orders', maxBytes: 8 << 20 }] });
+  expect(requestedJob(waiting()).task).not.toHaveProperty('reservations');
+});
+
 test('an image that cannot check RDB files restores them without the check', () => {
   const old = unchecked({ state: 'busy', percentage: null, problem: 'unknown task check' });
   expect(createsMembers(plan(old, NOW))).toBe(true);

@@ -8,9 +8,10 @@ import { describeLocation } from '#api/backups.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { SERVED_PHASES } from '#api/restore-rules.ts';
-import { limitFields, residentBytesOf } from '#protocol/backup/fit.ts';
+import { residentBytesOf, restoreLimits } from '#protocol/backup/fit.ts';
 import { hasManifestEnding } from '#protocol/backup/names.ts';
 import type { CheckTask, MemoryLimits, RestoreTask } from '#protocol/backup/task.ts';
+import type { CaptureDefinition } from '#protocol/capture/definition.ts';
 import { needsOtherPod } from '#operator/controllers/backup-job/job-state.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { Observed, RestoreState } from '#operator/controllers/memorycluster/observed.ts';
@@ -44,6 +45,7 @@ interface NewShard {
 
 interface RestoreInputs {
   readonly limits: MemoryLimits;
+  readonly captures: readonly CaptureDefinition[];
   /** '' if not known yet. */
   readonly clusterId: string;
   /** RFC 3339. */
@@ -107,7 +109,7 @@ function planCheck(
   { restore, live }: Observed,
   { spec }: ClusterContext,
   shards: readonly NewShard[],
-  { clusterId, limits, now }: RestoreInputs,
+  { clusterId, limits, captures, now }: RestoreInputs,
 ): Pick<Restoration, 'jobRequest' | 'problem'> | null {
   const origin = restore?.origin ?? null;
   if (restore === null || origin === null || hasManifestEnding(origin.manifest)) return null;
@@ -122,7 +124,7 @@ function planCheck(
     manifest: origin.manifest,
     shards: shards.map(({ name, slots }) => ({ name, slots: [slots] })),
     clusterMode: spec.clusterMode,
-    ...limitFields(limits),
+    ...restoreLimits(limits, captures),
     expiry: spec.restoreFrom?.expiry ?? 'keep',
     nowMs: Date.parse(now),
   };
@@ -163,7 +165,7 @@ function jobRequestOf(
   { backups, manifest }: NonNullable<RestoreState['origin']>,
   context: ClusterContext,
   shards: readonly NewShard[],
-  { clusterId, limits, now }: RestoreInputs,
+  { clusterId, limits, captures, now }: RestoreInputs,
 ): RestoreRequest {
   const { spec } = context;
   const task: RestoreTask = {
@@ -183,7 +185,7 @@ function jobRequestOf(
       })),
     ),
     clusterMode: spec.clusterMode,
-    ...limitFields(limits),
+    ...restoreLimits(limits, captures),
     expiry: spec.restoreFrom?.expiry ?? 'keep',
     nowMs: Date.parse(now),
   };
