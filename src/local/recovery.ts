@@ -30,7 +30,7 @@ export function requestRecovery(directory: string, cluster: string, argument: st
 }
 
 /** Returns the members that have a disk but have not reported its contents yet. */
-function returningMembers(files: ClusterFiles, shard: ShardView): string[] {
+export function returningMembers(files: ClusterFiles, shard: ShardView): string[] {
   return shard.members
     .filter(
       ({ status }) =>

@@ -59,6 +59,8 @@ export class ClusterController implements StartedCluster {
   #retryDelayMs = FIRST_RETRY_MS;
   #runningBackups = 0;
   #isRestarting = false;
+  /** Null until the state file is read. See `Findings.isResumed`. */
+  #isResumed: boolean | null = null;
   #confirmedUsers: readonly UserSetting[] = [];
   /** The last note for each Event reason, so that a lasting state is announced once. */
   readonly #announced = new Map<string, string>();
@@ -112,7 +114,14 @@ export class ClusterController implements StartedCluster {
       [this.#failure, this.#retryDelayMs, this.hasStarted] = ['', FIRST_RETRY_MS, true];
     }
     const failure = definition === null ? refusals[0].message : this.#failure;
-    let status = clusterStatus({ object, files: this.#files, desired, run: this.#run, failure });
+    let status = clusterStatus({
+      object,
+      files: this.#files,
+      desired,
+      run: this.#run,
+      failure,
+      isResumed: this.#isResumed === true,
+    });
     if (object.metadata.deletionTimestamp !== undefined) {
       const blocker = deletionBlocker(store, object, failure !== '');
       if (blocker === '') return await this.#delete(object, status);
@@ -145,7 +154,9 @@ export class ClusterController implements StartedCluster {
     try {
       const { store, namespaceOf } = this.#context;
       const metadata = { ...object.metadata, namespace: namespaceOf(object.metadata.name) };
-      const kept = readState(this.#files)?.settings ?? null;
+      const state = readState(this.#files);
+      const kept = state?.settings ?? null;
+      this.#isResumed ??= store.isMirrored(object) && state?.served === true;
       const spec = { ...object.spec, clusterMode: this.#clusterMode(object) };
       return desiredOf(readObjects(store), { ...object, metadata, spec }, kept, running);
     } catch (error) {

@@ -17,14 +17,14 @@ import {
   type ClusterIntent,
   slotOwnership,
 } from '#control/status/facts.ts';
-import { quorum } from '#control/status/quorum.ts';
+import { hasMajority, quorum } from '#control/status/quorum.ts';
 import { reshardingProgress, shardStatus } from '#control/status/shards.ts';
 import type { LocalCluster, Observation } from '#local/cluster.ts';
 import type { ClusterDefinition, Desired } from '#local/definition.ts';
 import type { ClusterFiles } from '#local/files.ts';
 import { keyMemoryBytes, residentMemoryBytes } from '#local/member-arguments.ts';
 import { LOOPBACK } from '#local/ports.ts';
-import { describeLoss } from '#local/recovery.ts';
+import { describeLoss, returningMembers } from '#local/recovery.ts';
 import { type ClusterRun, isSteady } from './cluster-run.ts';
 import { timestamp } from './file-store.ts';
 import { isRestored } from './restore.ts';
@@ -38,11 +38,18 @@ export interface Findings {
   readonly run: ClusterRun | null;
   /** The reason why the cluster cannot start; '' if there is none. */
   readonly failure: string;
+  /** The cluster has served in an earlier process, although it has no stored status that shows this. */
+  readonly isResumed: boolean;
 }
 
 /** True if the cluster has been ready at least once. Only then does its status have an endpoint. */
 export function hasServed({ status }: MemoryCluster): boolean {
   return status?.endpoint !== undefined;
+}
+
+/** A failed start of a cluster from a manifest counts as a failed creation, so that the manifest can drop it. */
+function isNew({ object, isResumed, failure }: Findings): boolean {
+  return !hasServed(object) && !(isResumed && failure === '');
 }
 
 export function clusterStatus(findings: Findings): MemoryClusterStatus {
@@ -118,11 +125,12 @@ export function hasSettings({ shards, settings }: Observation): boolean {
 }
 
 function phaseOf(
-  { object, run, failure }: Findings,
+  findings: Findings,
   latest: Observation | null,
   current: Observation | null,
 ): Phase {
-  if (run?.isStarted !== true && !hasServed(object)) {
+  const { object, run, failure } = findings;
+  if (run?.isStarted !== true && isNew(findings)) {
     if (failure === '') return 'creating';
     return isRestored(object) ? 'restore-failed' : 'create-failed';
   }
@@ -206,21 +214,31 @@ function memberConditions(
   const { object, run, failure } = findings;
   const first = isRestored(object) ? 'Restoring' : 'Creating';
   const message = failure || (run?.waitingFor ?? 'the members are stopped');
-  const reason = hasServed(object) ? 'ShardUnavailable' : first;
+  const reason = isNew(findings) ? first : 'ShardUnavailable';
   const starting = { type: 'Ready', status: 'False', reason, message } as const;
-  if (facts === null) {
-    const unknown = hasServed(object) ? 'MembersUnknown' : 'Creating';
-    return [starting, { type: 'QuorumHealthy', status: 'Unknown', reason: unknown, message }];
-  }
+  const unknown: ClusterIntent = {
+    type: 'QuorumHealthy',
+    status: 'Unknown',
+    reason: isNew(findings) ? 'Creating' : 'MembersUnknown',
+    message,
+  };
+  if (facts === null) return [starting, unknown];
   return [
     run?.isStarted === true ? readyCondition(facts) : starting,
-    quorum(facts, timestamp()),
+    awaitsMembers(findings, facts) ? unknown : quorum(facts, timestamp()),
     slotsAssigned(facts),
     // The observation may predate a change of the users.
     aclSynced(current === null ? { ...facts, appliedRevision: -1 } : facts),
     membersReachable(facts),
     ...capturesHealthy(facts),
   ];
+}
+
+/** True during a start if shards lack a majority only because members have not opened their data yet. */
+function awaitsMembers({ run, files }: Findings, { settled }: ClusterFacts): boolean {
+  if (run?.isStarted === true) return false;
+  const waiting = settled.filter((shard) => !hasMajority(shard));
+  return waiting.length > 0 && waiting.every((shard) => returningMembers(files, shard).length > 0);
 }
 
 function factsOf(

@@ -19,6 +19,7 @@ import { ANNOTATIONS } from '#api/names.ts';
 import { parseManifest } from '#api/schema/parse.ts';
 import { clusterFiles } from '#local/files.ts';
 import { lockClusters } from '#local/lock.ts';
+import { parseManifests } from '#local/manifest/manifest.ts';
 import { choosePorts } from '#local/ports.ts';
 import { readState, saveState } from '#local/state.ts';
 import { ALL_TIME } from '#management/model/recovery/history.ts';
@@ -334,4 +335,27 @@ test('a replaced encryption key delays a restart, and loses no data even if the 
   await untilPhase('MemoryCluster', 'shop', 'available');
   expect(readFileSync(encryptionKey, 'utf8')).toBe(`main ${'3'.repeat(64)}`);
   expect(await call('shop', {}, 'GET', KEY)).toBe('kept');
+});
+
+test('a restarting cluster from a manifest reports neither its creation nor a lost majority', async () => {
+  const shop = {
+    apiVersion: API_VERSION,
+    kind: 'MemoryCluster',
+    metadata: { name: 'shop' },
+    spec: {},
+  };
+  const manifests = parseManifests('shop.json', JSON.stringify(shop));
+  const start = async (): Promise<string[]> => {
+    await plane.stop();
+    plane = await LocalControlPlane.open({ directory, basePort: 0, manifests });
+    const seen = new Set<string>();
+    await vi.waitUntil(() => {
+      const { phase = '', conditions = [] } = statusOf('shop') ?? {};
+      for (const word of [phase, ...conditions.map(({ reason }) => reason)]) seen.add(word);
+      return phase === 'available';
+    }, PATIENTLY);
+    return [...seen].filter((word) => /^(creating|unavailable|MajorityLost)$/i.test(word));
+  };
+  expect(await start()).toEqual(['creating', 'Creating']);
+  expect(await start()).toEqual(['unavailable']);
 });

@@ -57,6 +57,7 @@ const LOCAL_REMEDIES: ReadonlyMap<string, string> = new Map([
     'MajorityLost',
     'Check the logs and processes of these members. If their data is lost permanently, use holdfast recover.',
   ],
+  ['MembersUnknown', 'Wait for the members to start. If this persists, check their logs.'],
   ['Unreachable', "Check the member's process and its log."],
   ['ShardUnavailable', "Wait: failover takes seconds. If this persists, check the members' logs."],
 ]);
