@@ -28,6 +28,8 @@ const NEWER_FIELDS = [
 
 test('NEWER_FIELDS has every field that would change the runs of the seeds below', () => {
   expect(fieldNames.difference(new Set(NEWER_FIELDS)).size).toBe(50);
+  // The autoscaling seeds ran with all of these fields. Pass any later one to them in `--without`.
+  expect(NEWER_FIELDS).toHaveLength(5);
 });
 
 test.for([
