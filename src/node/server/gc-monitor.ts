@@ -59,7 +59,7 @@ export class GcMonitor {
   #maxConnectionBytes = 0;
   /** The largest size of the old generation since the heap was shrunk. */
   #maxOldBytes = 0;
-  /** V8 frees buffers in the background after a collection, so the next check trims again. */
+  /** Finalizers can free native memory after a collection, so the next check trims again. */
   #trimsAgain = false;
   #checkedAtMs = 0;
   #collectedAtMs = 0;

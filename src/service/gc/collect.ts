@@ -21,9 +21,14 @@ function collector(): Collector {
   return exposed;
 }
 
-/** Takes some milliseconds, because keys and values are not on the heap. */
+/**
+ * Takes some milliseconds, because keys and values are not on the heap. Unreachable buffers are freed before it returns.
+ * V8 would leave them to a background thread, which can wait for long on a busy machine.
+ */
 export function collectGarbage(): void {
+  setFlagsFromString('--no-concurrent-array-buffer-sweeping');
   collector()();
+  setFlagsFromString('--concurrent-array-buffer-sweeping');
 }
 
 /** Also returns the heap's free pages to the kernel, which other collections keep. It takes several times as long. */
