@@ -1,7 +1,16 @@
 /** Tests `holdfast local` with several clusters and Snapshots in its manifests. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, globSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -225,24 +234,35 @@ test('status reports a cluster as healthy only while all members are ready', asy
 }, 240_000);
 
 test('status reports a cluster as unhealthy while its archive cannot be written', async () => {
+  const linkVolume = (target: string): void => {
+    symlinkSync(join(folder, target), join(folder, 'link'));
+    renameSync(join(folder, 'link'), join(folder, '.data', 'volume.backups'));
+  };
+  for (const name of ['.data', 'store']) mkdirSync(join(folder, name));
+  linkVolume('store');
   const backups = { volumeClaim: { name: 'backups' } };
   save(cluster('shop', { backups, pointInTimeRecovery: { retentionDays: 1, intervalSeconds: 1 } }));
   await local().until('Running until Ctrl-C');
   await expect.poll(() => status().status, PATIENTLY).toBe(0);
-  const volume = join(folder, '.data', 'volume.backups');
-  await expect.poll(() => existsSync(volume), PATIENTLY).toBe(true);
-  renameSync(volume, `${volume}.away`);
-  writeFileSync(volume, '');
+  linkVolume('all.json');
   await call(basePort, 'SET', 'greeting', 'hello');
   const failing = {
     status: 1,
-    stdout: expect.stringMatching(/^shop: unhealthy\n +ArchiveFailing: cannot write/),
+    stdout: expect.stringMatching(/^shop: unhealthy\n +ArchiveFailing: cannot (read|write)/),
   };
   await expect.poll(() => status(), { ...PATIENTLY, interval: 1000 }).toMatchObject(failing);
-  rmSync(volume);
-  renameSync(`${volume}.away`, volume);
+  linkVolume('store');
   await expect.poll(() => status().status, PATIENTLY).toBe(0);
 }, 300_000);
+
+test('status names a lost majority that prevents a start', async () => {
+  save(cluster('shop'));
+  expect(await local('--once').ended).toBe(0);
+  for (const member of ['shop-0001-l01', 'shop-0001-l02'])
+    rmSync(join(folder, '.data', 'shop', member, 'data'), { recursive: true });
+  await local().until('holdfast recover');
+  await expect.poll(() => status().stdout, PATIENTLY).toMatch(/MajorityLost: .*holdfast recover/);
+}, 240_000);
 
 test('status shows the backlog of a capture while the cluster runs', async () => {
   save(cluster('shop', { changeCaptures: [{ name: 'orders', groups: ['warehouse'] }] }));

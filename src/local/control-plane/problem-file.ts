@@ -9,7 +9,7 @@ import { type ClusterFiles, readJson, removeFile, writeFile } from '#local/files
 import { problemsOf } from '#management/model/cluster.ts';
 
 /** `holdfast status` has more recent facts about these, from the members and the record of following. */
-const CHECKED_DIRECTLY = ['QuorumHealthy', 'MembersReachable', 'Following'];
+const CHECKED_DIRECTLY = ['MembersReachable', 'Following'];
 
 export function readProblems(files: ClusterFiles): readonly string[] {
   return (readJson(files.problems) as readonly string[] | null) ?? [];
@@ -24,8 +24,11 @@ export class ProblemFile {
     this.#path = files.problems;
   }
 
-  update(conditions: readonly ConditionValue[]): void {
-    const relevant = conditions.filter(({ type }) => !CHECKED_DIRECTLY.includes(type));
+  /** @param isStarted false during a start, when only a lost majority is unexpected */
+  update(conditions: readonly ConditionValue[], isStarted: boolean): void {
+    const relevant = conditions.filter(({ type, status }) =>
+      type === 'QuorumHealthy' ? status === 'False' : isStarted && !CHECKED_DIRECTLY.includes(type),
+    );
     const messages = problemsOf(relevant).map(({ reason, message }) => `${reason}: ${message}`);
     if (isDeepStrictEqual(messages, this.#written)) return;
     try {
