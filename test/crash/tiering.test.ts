@@ -123,6 +123,10 @@ test.skipIf(cgroups === null)(
     });
     await underWrites('resharding', async () => {
       await cluster.follow(definitionOf('source', 2));
+      const keys = async () => (await cluster.statusOf(primary)).keys;
+      await expect.poll(keys, { timeout: TEST_MS }).toBeLessThan(data.keys);
+      // The source cannot free exported keys while it writes a snapshot.
+      await cluster.clientOf(primary).checkpoint();
       await cluster.settled();
     });
     await compare();

@@ -52,7 +52,7 @@ export interface MigrationHost {
   readonly maxEntryBytes: number;
   /** Returns true if this member has applied all committed entries and no other member can be the leader. */
   isConfirmedLeader(): boolean;
-  /** True if a checkpoint is due or in progress. */
+  /** True if a checkpoint is due. It is false while its snapshot is being written. */
   readonly checkpointIsDue: boolean;
   /** True if all members of the shard can read migration entries. */
   readonly mayBegin: boolean;

@@ -155,7 +155,7 @@ export class SlotMigration implements MigrationHost {
   }
 
   get holdsSlots(): boolean {
-    return this.#member.host.search.holdsSlots;
+    return this.#member.host.search.holdsSlots || this.keys.tier?.pinsTooMuch === true;
   }
 
   get checkpointIsDue(): boolean {

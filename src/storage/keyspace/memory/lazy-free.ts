@@ -105,6 +105,11 @@ export class LazyFree implements KeptReceiver {
     return bytes;
   }
 
+  /** The part of {@link deadBytes} that cannot be freed before the running snapshot scan ends. */
+  get pinnedBytes(): number {
+    return this.scanning ? this.deadBytes - this.#collectionBytes : 0;
+  }
+
   /** Frees a record that is in no index, and its value. */
   releaseRecord(record: number): void {
     this.#freeValueOf(record, 1);

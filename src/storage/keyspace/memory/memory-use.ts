@@ -63,7 +63,10 @@ interface MemoryStore {
   readonly index: SlotIndex;
   readonly stagedIndex: SlotIndex | null;
   readonly libraries: { readonly bytes: number };
-  readonly lazyFree: Pick<LazyFree, 'deadBytes' | 'freeSlice' | 'hasEstimate' | 'hasParts'>;
+  readonly lazyFree: Pick<
+    LazyFree,
+    'deadBytes' | 'freeSlice' | 'hasEstimate' | 'hasParts' | 'pinnedBytes'
+  >;
   readonly undo: Pick<UndoLog, 'deadBytes' | 'parts' | 'stashedBytes'>;
   readonly large: { readonly deadBytes: number };
 }
@@ -140,6 +143,11 @@ export class MemoryUse {
   get deadBytes(): number {
     const { lazyFree, undo, large } = this.#store;
     return lazyFree.deadBytes + undo.deadBytes + large.deadBytes;
+  }
+
+  /** Bytes of flushed or exported keys that a snapshot in progress keeps in memory. */
+  get pinnedBytes(): number {
+    return this.#store.lazyFree.pinnedBytes;
   }
 
   /** True while the size of dropped keys is a guess, so that {@link usedBytes} may include much deleted data. */

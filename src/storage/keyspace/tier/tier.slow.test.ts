@@ -9,6 +9,8 @@ import {
   Tiered,
   valueOf,
 } from '#storage/keyspace/testing/tiered.ts';
+import { HEAD, load } from '#storage/snapshot/testing/file.ts';
+import { SnapshotWriter } from '#storage/snapshot/writer.ts';
 import { LoadWaiter } from './read-ahead.ts';
 
 const KEYS = 6000;
@@ -251,3 +253,46 @@ test('a slot that is larger than memory migrates without blocking, into a tier',
   source.keyspace.dropSlots(0, SLOT_COUNT - 1);
   expect(source.tier.statistics.coldBytes).toBe(0);
 });
+
+/** Starts a snapshot that makes no progress. Returns a function that completes it and checks its content. */
+function stalledSnapshot({ keyspace }: Tiered): () => void {
+  const file = new ByteWriter();
+  const digest = keyspace.digest();
+  const writer = new SnapshotWriter(HEAD, (bytes) => file.raw(bytes));
+  writer.begin(keyspace);
+  return () => {
+    while (!writer.step(1000));
+    expect(load(file.written).driver.keyspace.digest()).toBe(digest);
+  };
+}
+
+function expectWithinBudget(run: Tiered): void {
+  while (run.keyspace.freeSlice(1000));
+  run.settle();
+  expect(run.keyspace.heldBytes / run.tier.limitBytes).toBeLessThan(1.25);
+}
+
+test.each([128, 1024, 4096])(
+  'exports of %i slots at a time stay within the budget while a snapshot keeps their values',
+  (slots) => {
+    const run = new Tiered();
+    run.fill(KEYS);
+    const complete = stalledSnapshot(run);
+    for (let first = 0; first < SLOT_COUNT && !run.tier.pinsTooMuch; first += slots) {
+      const copy = run.keyspace.copySlots(first, first + slots - 1, new ByteWriter());
+      while (!copy.step(100_000, false)) run.settle();
+      run.keyspace.dropSlots(first, first + slots - 1);
+      expectWithinBudget(run);
+    }
+    // Reads refill the memory that the exported keys seem to have left.
+    for (const [n, key] of keysUpTo(KEYS).entries()) {
+      run.get(key);
+      run.tier.relieve();
+      if (n % 100 === 0) expectWithinBudget(run);
+    }
+    expect(run.tier.pinsTooMuch).toBe(true);
+    expect(run.keyspace.isWithin(Infinity)).toBe(true);
+    complete();
+    expect(run.tier.pinsTooMuch).toBe(false);
+  },
+);

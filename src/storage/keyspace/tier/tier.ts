@@ -21,6 +21,8 @@ import type { TierStore } from './tier-store.ts';
 /** Shares of the limit. Above the first, values spill in the background; above the second, commands do it and block. */
 const SPILLS_ABOVE = 0.98;
 const BLOCKS_ABOVE = 1.03;
+/** Dropped keys that a snapshot pins may exceed the limit by this share. Beyond it, other values spill for them. */
+const PINNED_SHARE = 1 / 8;
 /** Together, they are less than the overshoot in the memory budget, which only a primary's commands use otherwise. */
 const REPLICA_MARGIN_SHARE = 1 / 16;
 const REPLICA_MARGIN_SEGMENTS = 3;
@@ -170,9 +172,22 @@ export class Tier {
     return this.#segments.isWriting || this.#readAhead.isBusy || this.#sweeper.isWaiting;
   }
 
+  /** No further slots may be exported until the snapshot ends, because their values would be loaded and pinned too. */
+  get pinsTooMuch(): boolean {
+    return this.#liveLimitBytes < this.#limitBytes;
+  }
+
+  /** The part of the limit that pinned keys leave for the others. */
+  get #liveLimitBytes(): number {
+    const limitBytes = this.#limitBytes;
+    const { pinnedBytes } = this.#store.memory;
+    if (pinnedBytes <= limitBytes * PINNED_SHARE) return limitBytes;
+    return Math.floor(limitBytes * PINNED_SHARE) + Math.max(0, limitBytes - pinnedBytes);
+  }
+
   #isAbove(share: number): boolean {
     const { memory } = this.#store;
-    const bytes = this.#limitBytes * share;
+    const bytes = this.#liveLimitBytes * share;
     return memory.heldBytes > bytes && memory.usedBytes > bytes;
   }
 
@@ -242,7 +257,7 @@ export class Tier {
       this.#spiller.relax();
       return false;
     }
-    const limitBytes = this.#limitBytes;
+    const limitBytes = this.#liveLimitBytes;
     return this.#spiller.run(limitBytes * share, limitBytes, SPILL_BUDGET, mayBlock);
   }
 
