@@ -3,7 +3,7 @@
  * a restore. Each member runs in a memory cgroup. With TIERING_FULL=1 the shard holds 4 GB in 1 GiB, which needs 60 GB
  * of disk.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -21,6 +21,7 @@ const SIZE =
     ? { dataBytes: 4e9, memoryMib: 1024, capacityMib: 5120 }
     : { dataBytes: 8e8, memoryMib: 512, capacityMib: 1024 };
 const LOG_MEMBER_MIB = 192;
+const DISK_BYTES = 15 * SIZE.dataBytes;
 const TEST_MS = 3_000_000;
 const cgroups = tryCgroups();
 
@@ -42,6 +43,8 @@ test.skipIf(cgroups === null)(
   { timeout: TEST_MS },
   async () => {
     if (cgroups === null) return;
+    const { bavail, bsize } = statfsSync(tmpdir());
+    expect(bavail * bsize, 'free bytes in the temporary folder').toBeGreaterThan(DISK_BYTES);
     const directory = mkdtempSync(join(tmpdir(), 'holdfast-tiering-'));
     const data = new TieredData(SIZE.dataBytes);
     const exits: string[] = [];
@@ -144,7 +147,8 @@ test.skipIf(cgroups === null)(
         backup: 'all',
         source: 'manual',
       } as const;
-      expect((await runBackupJob(directory, task)).report).toMatchObject({ type: 'backup' });
+      const { report } = await runBackupJob(directory, task);
+      expect(report?.type === 'failed' ? report.message : report?.type).toBe('backup');
       manifest = `source/${source.cluster.clusterId}/all.json`;
       await cluster.ready();
     });
