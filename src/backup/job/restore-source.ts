@@ -28,9 +28,9 @@ import { Catalog } from '#engine/search/catalog/catalog.ts';
 import { SnapshotCorruptError, type SnapshotHead } from '#storage/snapshot/format.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { BackupJobError } from './errors.ts';
-import { aofRefusal, isRdbSource, rdbFiles, refuseAofName } from './rdb-sources.ts';
+import { aofRefusal, isRdbSource, rdbFiles, refuseAofName } from './rdb-files/rdb-sources.ts';
 import { damaged, readManifest, readPart } from './stored-backups.ts';
-import { readUnpacked } from './unpack.ts';
+import { readUnpacked } from './rdb-files/unpack.ts';
 
 /** Called with the size of each chunk after it is processed. */
 type After = (bytes: number) => Promise<void>;

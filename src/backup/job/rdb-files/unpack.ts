@@ -6,8 +6,8 @@ import { pipeline, Readable, type Transform } from 'node:stream';
 import { constants, createGunzip, createZstdDecompress } from 'node:zlib';
 import { RDB_HEADER } from '#backup/convert/rdb/signatures.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';
-import { ChunkReader } from './chunk-reader.ts';
-import { BackupJobError } from './errors.ts';
+import { ChunkReader } from '#backup/job/chunk-reader.ts';
+import { BackupJobError } from '#backup/job/errors.ts';
 import { zstdFrames } from './zstd-frames.ts';
 
 /** Includes the magic number of a tar header. */

@@ -2,7 +2,7 @@
  * Splits zstd data into its frames (RFC 8878). `pzstd` and concatenated files have several frames, and Node's
  * decompressor stops after the first.
  */
-import type { ChunkReader } from './chunk-reader.ts';
+import type { ChunkReader } from '#backup/job/chunk-reader.ts';
 
 const FRAME_MAGIC = 0xfd2fb528;
 /** The low four bits of this magic number can have any value. */

@@ -7,7 +7,7 @@ import { hasManifestEnding } from '#protocol/backup/names.ts';
 import { AOF_START, RDB_HEADER } from '#backup/convert/rdb/signatures.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';
 import { latin1 } from '#base/bytes.ts';
-import { BackupJobError } from './errors.ts';
+import { BackupJobError } from '#backup/job/errors.ts';
 import { isPacked, readUnpacked } from './unpack.ts';
 
 /** The files of a Redis AOF folder, the folder's default name, and the single file of Redis 6 and earlier. */
