@@ -71,6 +71,8 @@ test('when out of memory, only commands that need memory are refused', () => {
   const host = new TestHost();
   const client = host.connect();
   client.send('set', 'k', 'v');
+  // An empty keyspace would fit any limit.
+  client.send('set', 'other', 'v');
   host.runOutOf('memory');
   expect(client.send('set', 'k', 'w')).toMatch(/^-OOM /);
   expect(client.send('get', 'k')).toBe('$1\r\nv\r\n');
