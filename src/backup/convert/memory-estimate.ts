@@ -4,7 +4,7 @@
  * follow the layouts in storage/data; job/restore-memory.slow.test.ts compares the result with a real keyspace.
  */
 import type { ByteRange } from '#base/byte-range.ts';
-import { ByteReader, utf8 } from '#base/bytes.ts';
+import { ByteReader, equalBytes, utf8 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { SLOT_COUNT, type SlotRange } from '#base/slot.ts';
 import { keyPrefixOf } from '#protocol/capture/names.ts';
@@ -64,9 +64,8 @@ function lengthOf({ start, end }: ByteRange): number {
 }
 
 function startsWith(key: ByteRange, prefix: Uint8Array): boolean {
-  return (
-    lengthOf(key) >= prefix.length && prefix.every((byte, at) => key.bytes[key.start + at] === byte)
-  );
+  const end = Math.min(key.end, key.start + prefix.length);
+  return equalBytes(key.bytes, key.start, end, prefix, 0, prefix.length);
 }
 
 /** The estimated bytes of each slot. */
