@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { TestHost } from '#node/session/testing/host.ts';
+import { restoreLimits } from '#protocol/backup/fit.ts';
+import type { CaptureDefinition } from '#protocol/capture/definition.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { fileOf, HEAD } from '#storage/snapshot/testing/file.ts';
 import { recordCounter, refuseUnfit } from './restore-fit.ts';
@@ -8,8 +10,14 @@ import type { Content } from './restore-source.ts';
 const MIB = 2 ** 20;
 const SHARDS = [{ name: '0001', slots: [[0, 16_383]] }] as const;
 
-const contentOf = (kind: string, bytes: number) =>
-  ({ kind, furtherKeys: 0, memoryFor: () => bytes, residentFor: () => 0 }) as unknown as Content;
+const contentOf = (kind: string, bytes: number, isApportioned = false) =>
+  ({
+    kind,
+    furtherKeys: 0,
+    memoryFor: () => bytes,
+    residentFor: () => 0,
+    isApportioned: () => isApportioned,
+  }) as unknown as Content;
 
 /** Has 2 MiB of keys, and about 1 KiB for each event of the capture `orders`. */
 function backupWith(events: number) {
@@ -27,7 +35,7 @@ function backupWith(events: number) {
     new SnapshotReader(null, counter?.visitor).push(file);
     counter?.finish();
   };
-  return { keyBytes, memoryBytes, restore };
+  return { file, keyBytes, memoryBytes, restore };
 }
 
 test.each([0, 300, 700])(
@@ -52,4 +60,30 @@ test('RDB files without room for the reservations are refused before any transfe
   expect(() => refuseUnfit(task, SHARDS, contentOf('rdb', 170 * MIB))).toThrow(
     'reserve 32 MiB more',
   );
+});
+
+test('an eviction policy allows no more excess than one write, and noeviction still accepts it', () => {
+  const { file } = backupWith(0);
+  const cases = [0, 16 * MIB].flatMap((reserved) =>
+    [false, true].map((isApportioned) => ({ reserved, isApportioned })),
+  );
+  for (const { reserved, isApportioned } of cases) {
+    const restore = (excess: number, policy: string) => () => {
+      const captures = reserved === 0 ? [] : [{ name: 'orders', maxBytes: reserved }];
+      const limits = restoreLimits({ maxmemoryBytes: 192 * MIB }, captures as CaptureDefinition[], {
+        'maxmemory-policy': policy,
+      });
+      const content = contentOf('backup', 192 * MIB - reserved + excess, isApportioned);
+      refuseUnfit({ ...limits, clusterMode: true }, SHARDS, content);
+      const counter = recordCounter(limits, SHARDS, content);
+      new SnapshotReader(null, counter?.visitor).push(file);
+      counter?.finish();
+    };
+    for (const policy of ['allkeys-lru', 'volatile-ttl']) {
+      for (const excess of [-MIB, 0, 100_000]) expect(restore(excess, policy)).not.toThrow();
+      for (const excess of [MIB / 2, 3 * MIB])
+        expect(restore(excess, policy)).toThrow('would evict restored keys');
+    }
+    expect(restore(3 * MIB, 'noeviction')).not.toThrow();
+  }
 });

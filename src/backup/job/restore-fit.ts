@@ -12,6 +12,8 @@ import type { Content } from './restore-source.ts';
 const RESIDENT_CHECK_BYTES = 16 << 20;
 /** Covers the error of the estimates, so that the backup of a full shard fits a shard with the same captures. */
 const RESERVATION_TOLERANCE = 1.02;
+/** A full cache exceeds `maxmemory` by its last write, and its backup must fit a shard of the same size. */
+const LAST_WRITE_BYTES = 256 << 10;
 /** The estimate for a stream omits the free space in its blocks. */
 const EVENT_GROWTH = 1.15;
 const ALL_SLOTS = [[0, SLOT_COUNT - 1]] as const;
@@ -30,7 +32,8 @@ export function refuseUnfit(
   for (const { name, slots } of shards) {
     checkFit(content, name, content.memoryFor(slots), task);
     checkResident(content, name, content.residentFor(slots), task);
-    if (content.kind === 'rdb') checkReservations(name, content.memoryFor(slots), task, []);
+    if (!content.isApportioned(slots)) checkEviction(name, content.memoryFor(slots), task);
+    if (content.kind === 'rdb') checkRoom(name, content.memoryFor(slots), task, []);
   }
 }
 
@@ -38,26 +41,28 @@ interface RecordCounter {
   readonly visitor: RecordPartVisitor;
   /** Checks the resident limit of each shard. */
   checkAfter(sourceBytes: number): void;
-  /** Also checks the reservations. Call it after the last record. */
+  /** Also checks the reservations and eviction. Call it after the last record. */
   finish(): void;
 }
 
 /**
- * Counts what a manifest does not record: the data that stays in memory, and the events of change captures. Returns
- * null if the new cluster has neither data tiering nor a capture, and for RDB files.
+ * Counts what a manifest does not record: the memory of each slot, the data that cannot spill, and the events of change
+ * captures. Returns null if no check needs them, and for RDB files.
  */
 export function recordCounter(
   limits: RestoreLimits,
   shards: CheckTask['shards'],
   content: Content,
 ): RecordCounter | null {
-  const { maxResidentBytes, reservations = [] } = limits;
-  if ((!maxResidentBytes && reservations.length === 0) || content.kind === 'rdb') return null;
+  const { maxResidentBytes, reservations = [], evicts = false } = limits;
+  const needsShares = evicts && shards.some(({ slots }) => content.isApportioned(slots));
+  if ((!maxResidentBytes && reservations.length === 0 && !needsShares) || content.kind === 'rdb')
+    return null;
   const estimate = new MemoryEstimate(reservations.map(({ name }) => name));
   let uncheckedBytes = 0;
   const checkAfter = (sourceBytes: number): void => {
     uncheckedBytes += sourceBytes;
-    if (uncheckedBytes < RESIDENT_CHECK_BYTES) return;
+    if (!maxResidentBytes || uncheckedBytes < RESIDENT_CHECK_BYTES) return;
     uncheckedBytes = 0;
     const { resident } = estimate.bySlot();
     for (const { name, slots } of shards) {
@@ -74,28 +79,47 @@ export function recordCounter(
       const eventBytes = estimate.captureBytes.map(
         (bytes) => EVENT_GROWTH * sumOfSlots(bytes, slots),
       );
-      checkReservations(name, scale * sumOfSlots(loaded, slots), limits, eventBytes);
+      const dataBytes = content.isApportioned(slots)
+        ? scale * sumOfSlots(loaded, slots)
+        : content.memoryFor(slots);
+      checkRoom(name, dataBytes, limits, eventBytes);
     }
   };
   return { visitor: estimate.snapshotVisitor(), checkAfter, finish };
 }
 
+function checkEviction(
+  shard: string,
+  bytes: number,
+  { maxmemoryBytes, maxResidentBytes, evicts }: RestoreLimits,
+): void {
+  if (!evicts || bytes <= maxmemoryBytes + LAST_WRITE_BYTES) return;
+  const limit = maxResidentBytes ? 'a larger spec.dataTiering.capacity' : 'more memory';
+  const what =
+    `shard ${shard} would take about ${mebibytes(bytes)}, and its members have ${mebibytes(maxmemoryBytes)}, so they would ` +
+    `evict restored keys: more shards, ${limit} or maxmemory-policy: noeviction are needed`;
+  throw new BackupJobError('DoesNotFit', what);
+}
+
 /**
- * Without this check, a capture's reservation would make an eviction policy delete restored keys.
+ * Checks the data together with the reservations of change captures.
  * @param eventBytes the restored events of each capture, which already use a part of its reservation
  */
-function checkReservations(
+function checkRoom(
   shard: string,
   dataBytes: number,
-  { maxmemoryBytes, reservations = [] }: RestoreLimits,
+  limits: RestoreLimits,
   eventBytes: readonly number[],
 ): void {
+  const { maxmemoryBytes, reservations = [] } = limits;
   const reservedBytes = reservations.reduce(
     (sum, { maxBytes }, at) => sum + Math.max(0, maxBytes - (eventBytes.at(at) ?? 0)),
     0,
   );
-  if (reservedBytes === 0 || dataBytes + reservedBytes <= maxmemoryBytes * RESERVATION_TOLERANCE)
+  if (reservedBytes === 0 || dataBytes + reservedBytes <= maxmemoryBytes * RESERVATION_TOLERANCE) {
+    checkEviction(shard, dataBytes + reservedBytes, limits);
     return;
+  }
   const what =
     `shard ${shard} would take about ${mebibytes(dataBytes)}, its change captures reserve ${mebibytes(reservedBytes)} more, ` +
     `and its members have ${mebibytes(maxmemoryBytes)}: more shards, more memory or a lower maxBytes in spec.changeCaptures are needed`;

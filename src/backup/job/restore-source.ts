@@ -3,7 +3,7 @@
  * new shards. The caller can then refuse early a source that does not fit the new cluster.
  */
 import type { SlotRange } from '#base/slot.ts';
-import { indexMemoryFor, memoryFor } from '#protocol/backup/fit.ts';
+import { indexMemoryFor, memoryFor, wholePartsIn } from '#protocol/backup/fit.ts';
 import { PROCESS_UNIT } from '#storage/process-unit.ts';
 import { cutAtMs, type Manifest, type Part, totalsOf } from '#protocol/backup/manifest.ts';
 import type { RestoreTask } from '#protocol/backup/task.ts';
@@ -53,6 +53,8 @@ export interface Content {
   readonly leftOut: readonly string[];
   /** Estimates the memory in bytes for the keys of these slots, with their share of the indexes. */
   memoryFor(slots: readonly SlotRange[]): number;
+  /** True if {@link memoryFor} only assumes that memory is proportional to the size of the files. */
+  isApportioned(slots: readonly SlotRange[]): boolean;
   /**
    * Estimates the part of that memory that cannot move to a tier. For a backup it covers only the indexes, because the
    * sizes of the values are unknown until they are read.
@@ -98,6 +100,7 @@ async function openParts(
     furtherKeys: manifest.furtherKeys,
     leftOut: [],
     memoryFor: (slots) => memoryFor(manifest, slots, PROCESS_UNIT),
+    isApportioned: (slots) => wholePartsIn(manifest, slots) === null,
     residentFor: (slots) => indexMemoryFor(manifest, slots),
     streamInto: async (into, after, visitor) => {
       for (const part of manifest.parts) {
@@ -189,6 +192,7 @@ export async function openRdb(
       ),
     ),
     memoryFor: (slots) => libraryBytes + sumOfSlots(plan.slotMemory.loaded, slots),
+    isApportioned: () => false,
     residentFor: (slots) => libraryBytes + sumOfSlots(plan.slotMemory.resident, slots),
     streamInto: async (into, after) => {
       const reader = into.reader();

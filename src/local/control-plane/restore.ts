@@ -65,7 +65,7 @@ export async function prepareRestore(
   const source = {
     manifest,
     clusterMode,
-    ...restoreLimits(memoryLimits(definition), definition.captures),
+    ...restoreLimits(memoryLimits(definition), definition.captures, definition.spec.parameters),
     expiry: restoreFrom?.expiry ?? 'keep',
     nowMs: Date.now(),
   };

@@ -2,7 +2,7 @@
 import type { SlotRange } from '#base/slot.ts';
 import type { CaptureDefinition } from '#protocol/capture/definition.ts';
 import { type AddressUnit, addressUnitFor, unitGrowth } from '#protocol/config/address-unit.ts';
-import { GROUP_SLOTS, type Manifest } from './manifest.ts';
+import { GROUP_SLOTS, type Manifest, type Part } from './manifest.ts';
 import type { MemoryLimits, RestoreLimits } from './task.ts';
 
 /** Returns the memory that a member has for keys and values. It determines the address unit and the largest value. */
@@ -17,13 +17,18 @@ export function limitFields({ maxmemoryBytes, maxResidentBytes }: MemoryLimits):
   return maxResidentBytes ? { maxmemoryBytes, maxResidentBytes } : { maxmemoryBytes };
 }
 
-/** Like {@link limitFields}, with the reservations of the new cluster's change captures. */
+/** Like {@link limitFields}, with the new cluster's change captures and eviction policy. */
 export function restoreLimits(
   limits: MemoryLimits,
   captures: readonly CaptureDefinition[],
+  { 'maxmemory-policy': policy = 'noeviction' }: Readonly<Record<string, string | undefined>>,
 ): RestoreLimits {
   const reservations = captures.map(({ name, maxBytes }) => ({ name, maxBytes }));
-  return { ...limitFields(limits), ...(captures.length > 0 && { reservations }) };
+  return {
+    ...limitFields(limits),
+    ...(captures.length > 0 && { reservations }),
+    ...(policy !== 'noeviction' && { evicts: true }),
+  };
 }
 
 /** Returns the limits in a cluster's `status.effective`, or null if it has none yet. */
@@ -35,7 +40,8 @@ export function effectiveLimits(
 }
 
 /**
- * Estimates the memory for the keys of these slots: their share of the content bytes, times the source's memory usage.
+ * Returns the memory for the keys of these slots. If they split a part, it is an estimate: their share of the content
+ * bytes, times the source's memory usage.
  * @param unit the address unit of the new members
  */
 export function memoryFor(
@@ -43,8 +49,20 @@ export function memoryFor(
   slots: readonly SlotRange[],
   unit: AddressUnit,
 ): number {
-  const memoryBytes = manifest.parts.reduce((sum, part) => sum + part.memoryBytes, 0);
-  return Math.round(shareOf(manifest, slots) * memoryBytes * growthFor(manifest, unit));
+  const whole = wholePartsIn(manifest, slots);
+  const memoryBytes = (whole ?? manifest.parts).reduce((sum, part) => sum + part.memoryBytes, 0);
+  const share = whole === null ? shareOf(manifest, slots) : 1;
+  return Math.round(share * memoryBytes * growthFor(manifest, unit));
+}
+
+/** Returns the parts whose keys are in these slots, or null if the slots cover only some of a part. */
+export function wholePartsIn({ parts }: Manifest, slots: readonly SlotRange[]): Part[] | null {
+  const overlaps = ([from, to]: SlotRange): boolean =>
+    slots.some(([first, last]) => first <= to && from <= last);
+  const isCovered = ([from, to]: SlotRange): boolean =>
+    slots.some(([first, last]) => first <= from && to <= last);
+  const touched = parts.filter((part) => part.slots.some(overlaps));
+  return touched.every((part) => part.slots.every(isCovered)) ? touched : null;
 }
 
 /** Estimates the part of {@link memoryFor} that search indexes take. Returns 0 if the backup does not record it. */

@@ -103,6 +103,8 @@ export interface MemoryLimits {
 export interface RestoreLimits extends MemoryLimits {
   /** The part of `maxmemoryBytes` that each change capture will reserve. Absent without captures. */
   readonly reservations?: readonly Pick<CaptureDefinition, 'name' | 'maxBytes'>[];
+  /** The new cluster has an eviction policy, which would delete restored keys above `maxmemoryBytes`. */
+  readonly evicts?: true;
 }
 
 export interface RestoreTask extends Access, RestoreLimits {

@@ -167,7 +167,7 @@ function taskFields(
   return {
     ...backup,
     clusterMode,
-    ...restoreLimits(memoryLimits(definition), definition.captures),
+    ...restoreLimits(memoryLimits(definition), definition.captures, definition.spec.parameters),
     expiry,
     nowMs: Date.now(),
   };

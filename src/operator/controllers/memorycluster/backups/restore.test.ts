@@ -199,6 +199,12 @@ test('the restore task has the reservations of the accepted change captures', ()
   expect(requestedJob(waiting()).task).not.toHaveProperty('reservations');
 });
 
+test('the restore task shows whether the cluster evicts keys', () => {
+  const spec = { ...SPEC, parameters: { 'maxmemory-policy': 'volatile-lru' } };
+  expect(requestedJob(waiting(undefined, () => null, spec)).task).toMatchObject({ evicts: true });
+  expect(requestedJob(waiting()).task).not.toHaveProperty('evicts');
+});
+
 test('an image that cannot check RDB files restores them without the check', () => {
   const old = unchecked({ state: 'busy', percentage: null, problem: 'unknown task check' });
   expect(createsMembers(plan(old, NOW))).toBe(true);

@@ -124,7 +124,7 @@ function planCheck(
     manifest: origin.manifest,
     shards: shards.map(({ name, slots }) => ({ name, slots: [slots] })),
     clusterMode: spec.clusterMode,
-    ...restoreLimits(limits, captures),
+    ...restoreLimits(limits, captures, spec.parameters),
     expiry: spec.restoreFrom?.expiry ?? 'keep',
     nowMs: Date.parse(now),
   };
@@ -185,7 +185,7 @@ function jobRequestOf(
       })),
     ),
     clusterMode: spec.clusterMode,
-    ...restoreLimits(limits, captures),
+    ...restoreLimits(limits, captures, spec.parameters),
     expiry: spec.restoreFrom?.expiry ?? 'keep',
     nowMs: Date.parse(now),
   };
