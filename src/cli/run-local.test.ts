@@ -264,6 +264,19 @@ test('status names a lost majority that prevents a start', async () => {
   await expect.poll(() => status().stdout, PATIENTLY).toMatch(/MajorityLost: .*holdfast recover/);
 }, 240_000);
 
+test('status names a lost majority although its only survivor cannot start', async () => {
+  save(cluster('shop'));
+  expect(await local('--once').ended).toBe(0);
+  const dataOf = (member: string) => join(folder, '.data', 'shop', `shop-0001-${member}`, 'data');
+  for (const member of ['l01', 'l02']) rmSync(dataOf(member), { recursive: true });
+  rmSync(join(dataOf('001'), 'identity-lock'), { force: true });
+  mkdirSync(join(dataOf('001'), 'identity-lock', 'obstacle'), { recursive: true });
+  local();
+  await expect
+    .poll(() => status().stdout, PATIENTLY)
+    .toMatch(/MajorityLost: .* waits for shop-0001-001, whose data/);
+}, 240_000);
+
 test('status shows the backlog of a capture while the cluster runs', async () => {
   save(cluster('shop', { changeCaptures: [{ name: 'orders', groups: ['warehouse'] }] }));
   const run = local();

@@ -20,7 +20,7 @@ import { type ProcessEvent, SupervisedProcess } from './supervisor.ts';
 const IDENTITY_FILE = 'identity.json';
 
 /** True if the member's data directory exists and has been used. */
-export function hasDisk(files: ClusterFiles, member: string): boolean {
+function hasDisk(files: ClusterFiles, member: string): boolean {
   return existsSync(join(files.member(member).data, IDENTITY_FILE));
 }
 

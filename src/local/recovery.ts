@@ -2,8 +2,8 @@
  * Handles local shards that lost their majority: reports the administrator's options and carries out a recovery
  * request. The request is stored in a file, so it can be made while the cluster is running or stopped.
  */
-import { rmSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { existsSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import type { NodeClient } from '#clients/admin/client.ts';
 import { NodeClientError } from '#clients/admin/errors.ts';
 import { truncatedList } from '#api/truncated-list.ts';
@@ -12,7 +12,6 @@ import { sendAction } from '#control/shards/send.ts';
 import { describeRemainder, planRecovery, remainderOf } from '#control/topology/recovery.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import { type ClusterFiles, clusterFiles, readText, writeFile } from './files.ts';
-import { hasDisk } from './processes.ts';
 
 /** How long members may take to return before a lost majority is reported. */
 const REPORT_AFTER_MS = 10_000;
@@ -29,15 +28,25 @@ export function requestRecovery(directory: string, cluster: string, argument: st
   return true;
 }
 
-/** Returns the members that have a disk but have not reported its contents yet. */
-export function returningMembers(files: ClusterFiles, shard: ShardView): string[] {
+/** Returns the members that have a log but have not reported its contents yet. An emptied member has only an identity. */
+function returningMembers(files: ClusterFiles, shard: ShardView): string[] {
   return shard.members
     .filter(
       ({ status }) =>
         status === null || (status.formed && !status.damage && status.voters.length === 0),
     )
     .map(({ name }) => name)
-    .filter((name) => hasDisk(files, name));
+    .filter((name) => existsSync(join(files.member(name).data, 'log')));
+}
+
+/** True if the shard will have a majority once its returning members have opened their data. */
+export function expectsMajority(files: ClusterFiles, shard: ShardView): boolean {
+  const returning = returningMembers(files, shard).length;
+  const remainder = remainderOf(shard);
+  if (remainder === null) return returning > 0;
+  const { survivors, voters } = remainder;
+  // Until a member has opened its log, `voters` is the count in the bootstrap record, which may be outdated.
+  return survivors.length + returning > (survivors.length > 0 ? voters : shard.present.length) / 2;
 }
 
 /**

@@ -24,7 +24,7 @@ import type { ClusterDefinition, Desired } from '#local/definition.ts';
 import type { ClusterFiles } from '#local/files.ts';
 import { keyMemoryBytes, residentMemoryBytes } from '#local/member-arguments.ts';
 import { LOOPBACK } from '#local/ports.ts';
-import { describeLoss, returningMembers } from '#local/recovery.ts';
+import { describeLoss, expectsMajority } from '#local/recovery.ts';
 import { type ClusterRun, isSteady } from './cluster-run.ts';
 import { timestamp } from './file-store.ts';
 import { isRestored } from './restore.ts';
@@ -238,7 +238,7 @@ function memberConditions(
 function awaitsMembers({ run, files }: Findings, { settled }: ClusterFacts): boolean {
   if (run?.isStarted === true) return false;
   const waiting = settled.filter((shard) => !hasMajority(shard));
-  return waiting.length > 0 && waiting.every((shard) => returningMembers(files, shard).length > 0);
+  return waiting.length > 0 && waiting.every((shard) => expectsMajority(files, shard));
 }
 
 function factsOf(
