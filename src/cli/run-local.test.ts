@@ -277,6 +277,21 @@ test('status names a lost majority although its only survivor cannot start', asy
     .toMatch(/MajorityLost: .* waits for shop-0001-001, whose data/);
 }, 240_000);
 
+test('an unwritable problem file blocks no change, and status reports it', async () => {
+  save(cluster('shop'));
+  expect(await local('--once').ended).toBe(0);
+  mkdirSync(join(folder, '.data', 'shop', 'problems.json'));
+  const run = local();
+  await run.until('Running until Ctrl-C');
+  await run.until('holdfast status may omit problems');
+  save(cluster('shop', { parameters: { 'maxmemory-policy': 'allkeys-lru' } }));
+  await expect.poll(() => call(basePort, 'INFO', 'memory'), PATIENTLY).toContain('allkeys-lru');
+  expect(status()).toMatchObject({
+    status: 1,
+    stdout: expect.stringContaining('the conditions are unknown'),
+  });
+}, 240_000);
+
 test('status shows the backlog of a capture while the cluster runs', async () => {
   save(cluster('shop', { changeCaptures: [{ name: 'orders', groups: ['warehouse'] }] }));
   const run = local();

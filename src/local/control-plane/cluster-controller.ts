@@ -134,7 +134,10 @@ export class ClusterController implements StartedCluster {
       (status.runningCommands ?? []).length > 0 && status.phase !== 'snapshotting';
     if (isSettled && this.#isRestarting) status = { ...status, phase: 'updating' };
     store.writeStatus(object, status);
-    if (this.#run?.cluster) this.#problems.update(status.conditions, this.#run.isStarted);
+    if (this.#run?.cluster) {
+      const unwritten = this.#problems.update(status.conditions, this.#run.isStarted);
+      this.#announce(object, 'Warning', 'StatusNotWritten', unwritten);
+    }
     if (definition === null)
       this.#context.onEvent?.(object.metadata.name, { type: 'start-failed', message: failure });
     this.#announceStatus(object, status);

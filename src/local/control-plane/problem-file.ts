@@ -2,9 +2,10 @@
  * Passes the problems in a cluster's conditions to `holdfast status`, which runs in another process. The file exists
  * only while the cluster has such a problem.
  */
+import { constants, statSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import type { ConditionValue } from '#api/schema/blocks.ts';
-import { errorCode } from '#kube/errors.ts';
+import { errorMessage } from '#kube/errors.ts';
 import { type ClusterFiles, readJson, removeFile, writeFile } from '#local/files.ts';
 import { problemsOf } from '#management/model/cluster.ts';
 
@@ -12,7 +13,13 @@ import { problemsOf } from '#management/model/cluster.ts';
 const CHECKED_DIRECTLY = ['MembersReachable', 'Following'];
 
 export function readProblems(files: ClusterFiles): readonly string[] {
-  return (readJson(files.problems) as readonly string[] | null) ?? [];
+  try {
+    if ((statSync(files.root).mode & constants.S_IWUSR) === 0)
+      return [`the conditions are unknown: ${files.root} is read-only`];
+    return (readJson(files.problems) as readonly string[] | null) ?? [];
+  } catch (error) {
+    return [`the conditions are unknown: cannot read ${files.problems}: ${errorMessage(error)}`];
+  }
 }
 
 export class ProblemFile {
@@ -24,20 +31,23 @@ export class ProblemFile {
     this.#path = files.problems;
   }
 
-  /** @param isStarted false during a start, when only a lost majority is unexpected */
-  update(conditions: readonly ConditionValue[], isStarted: boolean): void {
+  /**
+   * Returns why the file cannot be written, or ''. The cluster must still be reconciled, for example on a full disk.
+   * @param isStarted false during a start, when only a lost majority is unexpected
+   */
+  update(conditions: readonly ConditionValue[], isStarted: boolean): string {
     const relevant = conditions.filter(({ type, status }) =>
       type === 'QuorumHealthy' ? status === 'False' : isStarted && !CHECKED_DIRECTLY.includes(type),
     );
     const messages = problemsOf(relevant).map(({ reason, message }) => `${reason}: ${message}`);
-    if (isDeepStrictEqual(messages, this.#written)) return;
+    if (isDeepStrictEqual(messages, this.#written)) return '';
     try {
       if (messages.length === 0) removeFile(this.#path);
       else writeFile(this.#path, `${JSON.stringify(messages)}\n`);
       this.#written = messages;
+      return '';
     } catch (error) {
-      // The members report a full disk, and the cluster must still be reconciled.
-      if (errorCode(error) !== 'ENOSPC') throw error;
+      return `holdfast status may omit problems: ${errorMessage(error)}`;
     }
   }
 }
