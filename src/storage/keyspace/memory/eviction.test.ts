@@ -14,8 +14,7 @@ function setPolicy(keyspace: Keyspace, policy: EvictionPolicy, decayMinutes = 1)
 }
 
 /** Creates keys `0` to `KEYS - 1`. Even keys expire, and lower keys expire sooner. */
-function filled(policy: EvictionPolicy): Driver {
-  const driver = new Driver('primary');
+function filled(policy: EvictionPolicy, driver = new Driver('primary')): Driver {
   const { keyspace } = driver;
   keyspace.nowMs = 1_000_000_000;
   setPolicy(keyspace, policy);
@@ -157,10 +156,13 @@ test('a hash with only field expiry is not volatile', () => {
   expect(keyspace.size).toBe(KEYS / 2 + 1);
 });
 
+/** A tier has its own limit, which replaces `limitBytes`. */
+const withoutTier = (): Driver => new Driver('primary', [1, 2], null);
+
 test(`dropped keys of any size cause no eviction while a snapshot holds them (SEED=${SEED})`, () => {
   const random = new Prng(SEED);
   for (let round = 0; round < 10; round++) {
-    const driver = filled('allkeys-lru');
+    const driver = filled('allkeys-lru', withoutTier());
     const { keyspace } = driver;
     const slot = keyspace.slotOf(Uint8Array.of(0x7a), 0, 1);
     const kept = KEYS - keyspace.countKeysInSlot(slot);
@@ -189,7 +191,7 @@ test(`dropped keys of any size cause no eviction while a snapshot holds them (SE
 });
 
 test('writes wait for a deleted large value that a snapshot holds', () => {
-  const driver = filled('noeviction');
+  const driver = filled('noeviction', withoutTier());
   const { keyspace } = driver;
   keyspace.limitBytes = keyspace.memoryBytes * 2;
   driver.set('z', 'v'.repeat(5_000_000));
