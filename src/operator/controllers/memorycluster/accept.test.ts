@@ -179,6 +179,17 @@ test('a lower memory limit is accepted if the data fits, and then stays accepted
   expect(reasonOf(unscheduled.status, 'Accepted')).toBe('Accepted');
 });
 
+test('a higher memory limit that no member has yet can be reverted, although the shard is full', () => {
+  const specWith = (size: string) => ({ resources: memory(size), storage: { size: '10Gi' } });
+  const base = serving({ spec: specWith('1Gi') });
+  const full = withMember(base, changed(base, 'shop-0001-001', { memoryBytes: 540 * 2 ** 20 }));
+  const raised = plan(serving({ spec: specWith('2Gi') }), NOW).status;
+  expect(raised.effective?.resources.limits.memory).toBe('2Gi');
+  const reverted = plan({ ...full, previous: raised }, NOW).status;
+  expect(reasonOf(reverted, 'Accepted')).toBe('Accepted');
+  expect(reverted.effective?.resources.limits.memory).toBe('1Gi');
+});
+
 test('existing volumes that are larger than the spec do not block a new cluster', () => {
   const { certificates, settings, live } = running({ spec: { storage: { size: '2Gi' } } });
   const claims = [...live].filter(([, { kind }]) => kind === 'PersistentVolumeClaim');

@@ -7,6 +7,7 @@ import { listAt, stringAt } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import { evidenceOf } from '#operator/controllers/memorycluster/safety/evidence.ts';
 import {
   created,
   summarizeActions,
@@ -66,4 +67,17 @@ test('a deleted Secret is reported and does not change an encrypted cluster', ()
   live.delete('StatefulSet/shop-0001-002');
   const { actions } = plan({ ...lost, live }, NOW);
   expect(actions.filter(mounts)).toHaveLength(1);
+});
+
+test('once one member mounts the Secret, no member can restart without it', () => {
+  const { cluster, object, live: encrypted } = serving({ spec });
+  const asked = { ...serving(), cluster, object, encryption: MISSING };
+  const missingSecrets = (observed: Observed) =>
+    evidenceOf(observed)
+      .shards.get('0001')
+      ?.map(({ missingSecret }) => missingSecret);
+  expect(missingSecrets(asked)).toEqual([undefined, undefined, undefined]);
+  const first = [...encrypted].filter(([key]) => key === 'StatefulSet/shop-0001-l01');
+  const live = new Map([...asked.live, ...first]);
+  expect(missingSecrets({ ...asked, live })).toEqual(['disk-key', 'disk-key', 'disk-key']);
 });
