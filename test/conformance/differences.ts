@@ -208,3 +208,12 @@ export function isKnownDifference(
 export function storesDifference(oracle: OracleName, line: Line): boolean {
   return oracle === 'valkey-server' && /^zrangestore$/i.test(line[0]) && hasNegativeOffset(line);
 }
+
+/**
+ * With three or more sources, SDIFFSTORE in Redis may copy the first set and then remove members, which keeps that
+ * set's encoding. SUNIONSTORE then re-encodes the result on both sides, after TTL has compared its expiry.
+ */
+export function withSettledEncoding(line: Line): Line[] {
+  const mayCopy = /^sdiffstore$/i.test(line[0]) && line.length > 4;
+  return mayCopy ? [line, ['TTL', line[1]], ['SUNIONSTORE', line[1], line[1]]] : [line];
+}
