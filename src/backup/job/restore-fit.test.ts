@@ -19,22 +19,24 @@ const contentOf = (kind: string, bytes: number, isApportioned = false) =>
     isApportioned: () => isApportioned,
   }) as unknown as Content;
 
-/** Has 2 MiB of keys, and about 1 KiB for each event of the capture `orders`. */
-function backupWith(events: number) {
+/** Has 2 MiB of keys, and these events of the capture `orders`. */
+function backupWith(events: number, valueBytes = 1000) {
   const host = new TestHost();
   const client = host.connect();
   for (let at = 0; at < 512; at++) client.send('SET', `{t}${at}`, 'x'.repeat(4000));
   const keyBytes = host.keyspace.memoryBytes;
   for (let at = 1; at <= events; at++)
-    client.send('XADD', '__changes__:orders:0', `1-${at}`, 'value', 'x'.repeat(1000));
+    client.send('XADD', '__changes__:orders:0', `1-${at}`, 'value', 'x'.repeat(valueBytes));
   const { memoryBytes } = host.keyspace;
   const file = fileOf(host.keyspace, { ...HEAD, formatLevel: 3 });
-  const restore = (name: string, maxBytes: number, maxmemoryBytes: number) => () => {
-    const limits = { maxmemoryBytes, reservations: [{ name, maxBytes }] };
-    const counter = recordCounter(limits, SHARDS, contentOf('backup', memoryBytes));
-    new SnapshotReader(null, counter?.visitor).push(file);
-    counter?.finish();
-  };
+  const restore =
+    (name: string, maxBytes: number, maxmemoryBytes: number, more = {}) =>
+    () => {
+      const limits = { maxmemoryBytes, reservations: [{ name, maxBytes }], ...more };
+      const counter = recordCounter(limits, SHARDS, contentOf('backup', memoryBytes));
+      new SnapshotReader(null, counter?.visitor).push(file);
+      counter?.finish();
+    };
   return { file, keyBytes, memoryBytes, restore };
 }
 
@@ -82,8 +84,19 @@ test('an eviction policy allows no more excess than one write, and noeviction st
     for (const policy of ['allkeys-lru', 'volatile-ttl']) {
       for (const excess of [-MIB, 0, 100_000]) expect(restore(excess, policy)).not.toThrow();
       for (const excess of [MIB / 2, 3 * MIB])
-        expect(restore(excess, policy)).toThrow('would evict restored keys');
+        expect(restore(excess, policy)).toThrow('could evict restored keys');
     }
     expect(restore(3 * MIB, 'noeviction')).not.toThrow();
   }
 });
+
+test.each([300, 2100, 5000, 70_000])(
+  'events of %i bytes hide no excess from an eviction policy',
+  (bytes) => {
+    const { keyBytes, restore } = backupWith(Math.floor((4 * MIB) / bytes), bytes);
+    const withRoom = (spareBytes: number) =>
+      restore('orders', 32 * MIB, keyBytes + 32 * MIB + spareBytes, { evicts: true });
+    expect(withRoom(-300_000)).toThrow('could evict restored keys');
+    expect(withRoom(MIB)).not.toThrow();
+  },
+);

@@ -14,7 +14,10 @@ const RESIDENT_CHECK_BYTES = 16 << 20;
 const RESERVATION_TOLERANCE = 1.02;
 /** A full cache exceeds `maxmemory` by its last write, and its backup must fit a shard of the same size. */
 const LAST_WRITE_BYTES = 256 << 10;
-/** The estimate for a stream omits the free space in its blocks. */
+/**
+ * The estimate for a stream omits the free space in its blocks, which adds up to this factor. With an eviction policy
+ * it is not applied, because overestimated events would hide a part of their capture's reservation.
+ */
 const EVENT_GROWTH = 1.15;
 const ALL_SLOTS = [[0, SLOT_COUNT - 1]] as const;
 
@@ -29,11 +32,13 @@ export function refuseUnfit(
     const what = `${furtherKeys} keys are in databases 1 to 15, which require a cluster with clusterMode: false`;
     throw new BackupJobError('DoesNotFit', what);
   }
+  // The events in a backup are unknown until `recordCounter` has read them.
+  const reservedBytes = content.kind === 'rdb' ? unusedReservations(task, []) : 0;
   for (const { name, slots } of shards) {
     checkFit(content, name, content.memoryFor(slots), task);
     checkResident(content, name, content.residentFor(slots), task);
-    if (!content.isApportioned(slots)) checkEviction(name, content.memoryFor(slots), task);
-    if (content.kind === 'rdb') checkRoom(name, content.memoryFor(slots), task, []);
+    if (!content.isApportioned(slots))
+      checkRoom(name, content.memoryFor(slots), reservedBytes, task);
   }
 }
 
@@ -77,52 +82,49 @@ export function recordCounter(
     const scale = content.memoryFor(ALL_SLOTS) / (sumOfSlots(loaded, ALL_SLOTS) || Infinity);
     for (const { name, slots } of shards) {
       const eventBytes = estimate.captureBytes.map(
-        (bytes) => EVENT_GROWTH * sumOfSlots(bytes, slots),
+        (bytes) => (evicts ? 1 : EVENT_GROWTH) * sumOfSlots(bytes, slots),
       );
       const dataBytes = content.isApportioned(slots)
         ? scale * sumOfSlots(loaded, slots)
         : content.memoryFor(slots);
-      checkRoom(name, dataBytes, limits, eventBytes);
+      checkRoom(name, dataBytes, unusedReservations(limits, eventBytes), limits);
     }
   };
   return { visitor: estimate.snapshotVisitor(), checkAfter, finish };
 }
 
-function checkEviction(
-  shard: string,
-  bytes: number,
-  { maxmemoryBytes, maxResidentBytes, evicts }: RestoreLimits,
-): void {
-  if (!evicts || bytes <= maxmemoryBytes + LAST_WRITE_BYTES) return;
-  const limit = maxResidentBytes ? 'a larger spec.dataTiering.capacity' : 'more memory';
-  const what =
-    `shard ${shard} would take about ${mebibytes(bytes)}, and its members have ${mebibytes(maxmemoryBytes)}, so they would ` +
-    `evict restored keys: more shards, ${limit} or maxmemory-policy: noeviction are needed`;
-  throw new BackupJobError('DoesNotFit', what);
-}
-
-/**
- * Checks the data together with the reservations of change captures.
- * @param eventBytes the restored events of each capture, which already use a part of its reservation
- */
-function checkRoom(
-  shard: string,
-  dataBytes: number,
-  limits: RestoreLimits,
+/** @param eventBytes the restored events of each capture, which already use a part of its reservation */
+function unusedReservations(
+  { reservations = [] }: RestoreLimits,
   eventBytes: readonly number[],
-): void {
-  const { maxmemoryBytes, reservations = [] } = limits;
-  const reservedBytes = reservations.reduce(
+): number {
+  return reservations.reduce(
     (sum, { maxBytes }, at) => sum + Math.max(0, maxBytes - (eventBytes.at(at) ?? 0)),
     0,
   );
-  if (reservedBytes === 0 || dataBytes + reservedBytes <= maxmemoryBytes * RESERVATION_TOLERANCE) {
-    checkEviction(shard, dataBytes + reservedBytes, limits);
-    return;
-  }
+}
+
+/** Refuses a shard that would evict restored keys, or has no room for the reservations of its change captures. */
+function checkRoom(
+  shard: string,
+  dataBytes: number,
+  reservedBytes: number,
+  { maxmemoryBytes, maxResidentBytes, evicts }: RestoreLimits,
+): void {
+  const bytes = dataBytes + reservedBytes;
+  const lacksRoom = reservedBytes > 0 && bytes > maxmemoryBytes * RESERVATION_TOLERANCE;
+  if (!lacksRoom && !(evicts && bytes > maxmemoryBytes + LAST_WRITE_BYTES)) return;
+  const remedies = [
+    'more shards',
+    maxResidentBytes ? 'a larger spec.dataTiering.capacity' : 'more memory',
+    ...(reservedBytes > 0 ? ['a lower maxBytes in spec.changeCaptures'] : []),
+    ...(lacksRoom ? [] : ['maxmemory-policy: noeviction']),
+  ];
+  const reserved =
+    reservedBytes > 0 ? `, its change captures reserve ${mebibytes(reservedBytes)} more` : '';
   const what =
-    `shard ${shard} would take about ${mebibytes(dataBytes)}, its change captures reserve ${mebibytes(reservedBytes)} more, ` +
-    `and its members have ${mebibytes(maxmemoryBytes)}: more shards, more memory or a lower maxBytes in spec.changeCaptures are needed`;
+    `shard ${shard} would take about ${mebibytes(dataBytes)}${reserved}, and its members have ${mebibytes(maxmemoryBytes)}` +
+    `${evicts ? ', so they could evict restored keys' : ''}: ${remedies.slice(0, -1).join(', ')} or ${remedies.at(-1)} are needed`;
   throw new BackupJobError('DoesNotFit', what);
 }
 
