@@ -177,3 +177,27 @@ test.each([
     expect(await restoreInto(path, 'dump.rdb', 5_000_000, 500_000)).toMatchObject(end);
   },
 );
+
+test.each([
+  [{ maxResidentBytes: 200_000 }, ABOVE_RESIDENT],
+  [{ maxResidentBytes: 1_000_000 }, { type: 'checked' }],
+  [{ reservations: [{ name: 'orders', maxBytes: 2_100_000 }] }, { code: 'DoesNotFit' }],
+  [{ reservations: [{ name: 'orders', maxBytes: 1_000_000 }] }, { type: 'checked' }],
+])('a dry run with %o makes the checks of the upload', async (limits, end) => {
+  const path = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  const report = await lastReport({
+    ...folderAt(path),
+    ...limits,
+    task: 'check',
+    isDryRun: true,
+    manifest: makeBackup(path, 'monday', 1000, undefined, 120).object,
+    shards: [{ name: '0001', slots: [[0, 16383]] }],
+    engineVersion: '7.2',
+    clusterMode: true,
+    maxmemoryBytes: 2_000_000,
+    expiry: 'keep',
+    nowMs: Date.now(),
+  });
+  expect(report).toMatchObject(end);
+});

@@ -26,6 +26,21 @@ export async function checkRestore(task: CheckTask, store: Store, emit: Reporter
   const content = await openContent(store, task);
   refuseUnfit(task, task.shards, content);
   if (!isAtLeast(task.engineVersion, '7.3')) refuseLaterLibraries(content);
+  const counter = task.isDryRun === true ? recordCounter(task, task.shards, content) : null;
+  if (counter !== null) {
+    const discarded = task.shards.map((shard) => ({
+      ...shard,
+      clusterId: '',
+      voters: [],
+      emit() {},
+    }));
+    await content.streamInto(
+      new Resharder(discarded, content.heads),
+      () => Promise.resolve(),
+      counter.visitor,
+    );
+    counter.finish();
+  }
   emit({ type: 'checked' });
 }
 

@@ -126,6 +126,8 @@ export interface CheckTask extends Omit<RestoreTask, 'task' | 'cluster'> {
   readonly task: 'check';
   readonly engineVersion: string;
   readonly shards: readonly Pick<ShardAccess, 'name' | 'slots'>[];
+  /** No upload follows, so this task also makes the checks that require reading every record. */
+  readonly isDryRun?: boolean;
 }
 
 /**

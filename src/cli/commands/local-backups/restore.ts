@@ -80,7 +80,7 @@ export const localRestore: CommandForm = {
     const isDryRun = options['dry-run'] === true;
     if (target === null) {
       const backup = { ...from, manifest: source };
-      await check(cluster, backup);
+      await check(cluster, backup, isDryRun);
       if (isDryRun) console.log(`${source} can be restored as ${cluster.definition.name}`);
       else await start(cluster, backup);
     } else {
@@ -137,11 +137,11 @@ async function replayAndStart(
   await start(cluster, backup, scratch.remove);
 }
 
-async function check(cluster: NewCluster, backup: Backup): Promise<void> {
+async function check(cluster: NewCluster, backup: Backup, isDryRun = false): Promise<void> {
   const { engineVersion, numShards } = cluster.definition.spec;
   const shards = newShardsOf(numShards);
   await runTask(
-    { ...taskFields(cluster, backup), task: 'check', shards, engineVersion },
+    { ...taskFields(cluster, backup), task: 'check', shards, engineVersion, isDryRun },
     'checked',
   );
 }
