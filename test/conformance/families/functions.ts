@@ -73,7 +73,9 @@ function payload(d: Draw): string {
     return `\xf5${String.fromCharCode(0x40 | (bytes.length >> 8), bytes.length & 0xff)}${bytes}`;
   });
   const bytes = sealed(fromLatin1(`${parts.join('')}\x0a\0`));
-  return latin1(bytes, 0, d.random.chance(0.05) ? bytes.length - 1 : bytes.length);
+  // Dropping the last byte instead would leave a valid checksum in one case of 256.
+  if (d.random.chance(0.05)) bytes[bytes.length - 1] ^= 1;
+  return latin1(bytes);
 }
 
 const SUBCOMMANDS: Readonly<Record<string, (d: Draw) => string[]>> = {
