@@ -4,7 +4,7 @@ import { ByteWriter, fromLatin1, latin1, utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { seeds } from '#base/testing/seeds.ts';
 import { Crc64 } from './crc64.ts';
-import { DamagedError, TooLargeError } from './damage.ts';
+import { DamagedError, TooLargeError, UnsupportedValueError } from './damage.ts';
 import { RdbInput } from './input.ts';
 import { isPayload, readPayload } from './payload.ts';
 import { drawSamples, payloadOf, type Sample, sealed, string } from './testing/forms.ts';
@@ -127,6 +127,7 @@ test('a corrupt payload is rejected or parsed, and is never read past its end', 
       } catch (error) {
         refused++;
         if (error instanceof DamagedError || error instanceof TooLargeError) continue;
+        if (error instanceof UnsupportedValueError && payload[0] !== sample.type) continue;
         others.push(`seed ${seed}, type ${sample.type}: ${String(error)}`);
       }
     }
