@@ -193,7 +193,10 @@ describe.each(seeds(3))('seed %i', (seed) => {
       expect([keyspace.digest(), copy.formatLevel]).toEqual([run.keyspace.digest(), 6]);
     }
   });
+});
 
+// The fixed seed makes one command plan two conflicting patches for a page.
+describe.each([...seeds(3), 680_722_980])('damage with seed %i', (seed) => {
   test('commands reply even if the log has damaged the pages', () => {
     const random = new Prng(seed);
     const { engine, keyspace, model } = new Run(seed + 400);

@@ -1,5 +1,6 @@
 /** Collects the patches of one change to a document, allocates page numbers, and keeps the header current. */
 import { concat } from '#storage/json/buffers.ts';
+import { JSON_ERRORS, JsonError } from '#storage/json/errors.ts';
 import { checkAmount, checkSize, MAX_PATCHES } from '#storage/json/limits.ts';
 import {
   encodeHeader,
@@ -31,6 +32,8 @@ export class PatchList {
   readonly #patches: Patch[] = [];
   readonly #pages: PageSource;
   readonly #before: Header;
+  /** The length of each changed page after the patches so far. */
+  readonly #lengths = new Map<number, number>();
   #lastPage: number;
   #growthBytes = 0;
 
@@ -41,6 +44,11 @@ export class PatchList {
   }
 
   add(page: number, { start, end, bytes }: Splice): void {
+    const length = this.#lengths.get(page) ?? this.#pages.page(page).length;
+    // A damaged reference can give a page two roles, whose patches conflict. Replicas would reject them.
+    if (start > end || end > length || length + bytes.length === 0)
+      throw new JsonError(JSON_ERRORS.damaged);
+    this.#lengths.set(page, length - (end - start) + bytes.length);
     this.#patches.push({ page, start, end, bytes });
     checkAmount('the number of changes to pages', this.#patches.length, MAX_PATCHES);
     this.#growthBytes += bytes.length - (end - start);
