@@ -280,9 +280,10 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   }
 
   get bufferBytes(): number {
-    const { output, pushes, tracking } = this;
+    const { connection, output, pushes, tracking } = this;
 
-    const unsent = output.memoryBytes + unsentMemory(this.connection);
+    const unsent =
+      output.memoryBytes + (connection.bufferedBytes > 0 ? unsentMemory(connection) : 0);
     let bytes = this.inputBytes + this.transaction.watchBytes + unsent;
     if (pushes !== null) bytes += pushes.ownBytes;
     if (tracking !== null) bytes += tracking.prefixBytes;
@@ -293,7 +294,9 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
 
   get inputBytes(): number {
     const parkedBytes = this.#parkedArgs === null ? 0 : this.#parkedArgs.bytes.length;
-    return this.#decoder.memoryBytes + this.transaction.bytes + parkedBytes;
+    // A socket without unsent output can still hold input that it has read after a pause.
+    const socketBytes = this.connection.bufferedBytes > 0 ? 0 : (this.connection.memoryBytes ?? 0);
+    return this.#decoder.memoryBytes + this.transaction.bytes + parkedBytes + socketBytes;
   }
 
   get progressBytes(): number {

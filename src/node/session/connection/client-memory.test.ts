@@ -350,3 +350,11 @@ test('a subscriber whose messages wait for memory has not stalled', () => {
   pass(host, 5200, () => (connection.bufferedBytes -= KIB));
   expect(subscriber.connection.take().length).toBeGreaterThan(LARGE.length);
 });
+
+test('input that a paused socket has read ahead holds no commands, because only commands free it', () => {
+  const host = smallHost();
+  const client = host.connect();
+  Object.assign(client.connection, { memoryBytes: 820 * KIB });
+  client.session.memory.update();
+  expect(client.send('PING')).toBe('+PONG\r\n');
+});

@@ -34,7 +34,7 @@ export interface ClientConnection {
   hasPeerClosed?(): boolean;
   /** Bytes sent here and not yet taken by the kernel. */
   readonly bufferedBytes: number;
-  /** The memory that those bytes take; absent if it is the same. */
+  /** The memory of those bytes and of undelivered input; absent if it equals {@link bufferedBytes}. */
   readonly memoryBytes?: number;
   /** Closes after everything queued has been sent. */
   close(): void;
