@@ -358,3 +358,21 @@ test('input that a paused socket has read ahead holds no commands, because only 
   client.session.memory.update();
   expect(client.send('PING')).toBe('+PONG\r\n');
 });
+
+test('clients that hold all memory while they wait for more are closed after 20 seconds', () => {
+  const host = smallHost();
+  const { clientMemory } = host.serving;
+  const watchers = Array.from({ length: 100 }, () => host.connect());
+  const other = host.connect();
+  let round = 0;
+  const watchMore = (): void => {
+    for (const client of watchers) {
+      if (client.connection.state !== 'open') client.session.closed();
+      else if (!client.session.input.stopped) client.send('WATCH', `{t}${round++}`.padEnd(KIB));
+    }
+  };
+  pass(host, 15_000, watchMore);
+  expect([other.send('PING'), clientMemory.evictedCount]).toEqual(['', 0]);
+  pass(host, 12_000, watchMore);
+  expect(other.connection.take()).toBe('+PONG\r\n');
+});

@@ -16,6 +16,7 @@
  *    a command with a large reply returns an error.
  * 6. The largest connections are closed even if they make progress if the buffers keep growing or the process runs out
  *    of memory. If the extension stays full too, the same applies to slow clients that lose no reply of a write.
+ * 7. If step 3 outlasts all of that, the clients that hold the memory are themselves waiting, and the largest are closed.
  *
  * Invariant: a connection is counted until its socket is closed, because the socket holds its unsent output.
  */
@@ -33,6 +34,8 @@ export const SESSION_BYTES = 6 * KIB;
 const MAX_OVER_MS = 5000;
 /** The largest reply then, with up to 1 MiB of other replies that share its buffer. */
 const RATIONED_REPLY_BYTES = 2 * KIB * KIB;
+/** How long step 3 lasts before step 7. It exceeds every timeout in stalls.ts. */
+const DEADLOCK_MS = 20_000;
 /** A longer time between two checks is a pause of the member, in which no client could make progress. */
 const MAX_CHECK_MS = 40;
 /** A check visits every connection that has buffers. */
@@ -127,6 +130,8 @@ export class ClientMemory {
   #checkedAtMs = 0;
   /** How long step 3 has held all clients without a break. */
   #heldMs = 0;
+  /** The part of that time since a command could last run. */
+  #overMs = 0;
 
   constructor(limits: () => ClientMemoryLimits, waits: Waits) {
     this.#waits = waits;
@@ -257,6 +262,8 @@ export class ClientMemory {
     this.requests.tick(elapsedMs, this.#bufferBytes <= limitBytes * ANOTHER_REQUEST_SHARE);
     this.#evictStalled(nowMs, elapsedMs);
     if (this.#holdsAll) this.#heldMs += elapsedMs;
+    if (this.isOver) this.#overMs += elapsedMs;
+    if (this.#overMs >= DEADLOCK_MS) this.#evictLargest(this.#large);
     if (this.isOver && this.#heldMs >= MAX_OVER_MS && !this.#isRationed)
       this.#rationedLimitBytes = (this.#limitedBytes + this.#ceilingBytes) / 2;
   }
@@ -398,6 +405,7 @@ export class ClientMemory {
     if (!this.isOver) this.#overAtBytes = limitedBytes;
     // With little output, running commands is the only way to free memory.
     this.isOver = this.isTight && limitedBytes > limitBytes;
+    if (!this.isOver) this.#overMs = 0;
     if (!this.#holdsAll) this.#heldMs = 0;
   }
 
