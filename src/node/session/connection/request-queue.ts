@@ -27,6 +27,7 @@ export class RequestQueue {
   /** The size of the current request if the process cannot afford it; otherwise 0. */
   #starvedBytes = 0;
   #starvedMs = 0;
+  #isRefused = false;
   #turnMs = 0;
 
   constructor(memory: RequestMemory) {
@@ -49,10 +50,14 @@ export class RequestQueue {
   /** Pauses the socket unless a request of this size may grow now. Returns false if the request must be refused. */
   admit(share: MemoryShare, bytes: number): boolean {
     if (share !== this.current && !this.#memory.isInputTight) return true;
-    if (this.#queued.size === 0) this.current ??= share;
+    if (this.#queued.size === 0 && this.current === null) {
+      this.current = share;
+      this.#starvedMs = 0;
+    }
     const hasTurn = share === this.current;
     const fits = bytes <= this.#memory.affordableRequestBytes;
     const isRefused = hasTurn && !fits && this.#starvedMs >= MAX_STARVED_MS;
+    this.#isRefused ||= isRefused;
     if (hasTurn) this.#starvedBytes = fits || isRefused ? 0 : bytes;
     else this.#queued.add(share);
     // The account may have paused the socket before this input arrived, and leaves it to this queue from now on.
@@ -68,7 +73,9 @@ export class RequestQueue {
     if (share !== this.current) return;
     this.current = null;
     this.#starvedBytes = 0;
-    this.#starvedMs = 0;
+    // The queued requests have waited too. A new wait for each would hold other clients for minutes.
+    if (!this.#isRefused) this.#starvedMs = 0;
+    this.#isRefused = false;
     this.#turnMs = 0;
   }
 
