@@ -48,7 +48,7 @@ beforeAll(async () => {
  * Takes a backup, and calls `interfere` when the job first reads from a member that is creating its snapshot. Returns
  * the roles of the members that served whole chunks, and whether it was called.
  */
-async function backup(name: string, interfere: () => void) {
+async function backupOnce(name: string, interfere: () => void) {
   const source = cluster.backupSource;
   if (source === null) throw new Error('the cluster is not formed');
   const task: BackupTask = { ...access, ...source, task: 'backup', backup: name, source: 'manual' };
@@ -89,6 +89,14 @@ async function backup(name: string, interfere: () => void) {
   const verified = await lastReport({ ...access, task: 'verify', manifest: report.object });
   expect(verified).toMatchObject({ type: 'verified', records: KEYS });
   return { roles: [...roles], hasInterfered };
+}
+
+/** On a busy machine, a scan can end before the job's first read. */
+async function backup(name: string, interfere: () => void) {
+  for (let attempt = 1; ; attempt++) {
+    const result = await backupOnce(`${name}-${attempt}`, interfere);
+    if (result.hasInterfered || attempt === 5) return result;
+  }
 }
 
 /** Keeps the primary's scan slow, so that the replica's file stays unconfirmed for a while. */
