@@ -83,9 +83,10 @@ export class PortableStream implements Stream {
   }
 
   get memoryBytes(): number {
-    // Node goes on reading for a while after a pause, and TLS also keeps its last read in encrypted form.
+    // Node goes on reading for a while after a pause, and TLS also keeps its last read in encrypted form. That read
+    // can be large only after a full record. A short command must not make its client a candidate for eviction.
     const { readableLength } = this.#socket;
-    return this.#writer.memoryBytes + (readableLength === 0 ? 0 : readableLength + INPUT.length);
+    return this.#writer.memoryBytes + readableLength + Math.min(4 * readableLength, INPUT.length);
   }
 
   write(bytes: Uint8Array, start: number, end: number): void {
