@@ -154,7 +154,7 @@ test("only a member on the portable path overrides the image's malloc settings",
   expect(template({}).spec.containers[0]).not.toHaveProperty('env');
   expect(template({ ioPath: 'portable' }).spec.containers[0]).toHaveProperty('env', [
     { name: 'GLIBC_TUNABLES', value: 'glibc.malloc.hugetlb=0' },
-    { name: 'MALLOC_MMAP_THRESHOLD_', value: '32768' },
+    { name: 'MALLOC_MMAP_THRESHOLD_', value: '16384' },
   ]);
 });
 

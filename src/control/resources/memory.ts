@@ -249,11 +249,11 @@ function wholeMib(bytes: number): number {
 }
 
 /**
- * Overrides the image's malloc settings on the portable I/O path, which cannot trim the C heap. Socket buffers get
+ * Overrides the image's malloc settings on the portable I/O path, which cannot trim the C heap. TLS records get
  * their own mappings, so that closing many connections returns their memory. Huge pages would extend the heap by 2 MiB
  * at a time, and the buffers would be taken from there.
  */
 export const PORTABLE_MALLOC = {
   GLIBC_TUNABLES: 'glibc.malloc.hugetlb=0',
-  MALLOC_MMAP_THRESHOLD_: '32768',
+  MALLOC_MMAP_THRESHOLD_: '16384',
 } as const;
