@@ -307,7 +307,8 @@ export const ERRORS = {
     'TRYAGAIN A slot migration is blocking a command in this script; retry the script',
   scriptForeignSlot: 'ERR Script attempted to access a non local key in a cluster node',
   commandTooLargeForScript: 'ERR The command exceeds client-query-buffer-limit; split it',
-  replyTooLargeForScript: 'ERR The reply is too large for a script',
+  replyTooLargeForScript:
+    'ERR The reply is too large for a script: it exceeds the Lua memory limit; request fewer elements',
   functionFlushMode: 'ERR FUNCTION FLUSH only supports SYNC|ASYNC option',
   libraryNameMissing: 'ERR library name argument was not given',
   unknownArgument: (argument: string): string => `ERR Unknown argument ${argument}`,
