@@ -138,7 +138,7 @@ const noEvict = connectionCommand({
   arity: 3,
   since: '7.0.0',
   summary:
-    'Sets a flag that CLIENT LIST shows but that has no effect, because Holdfast never evicts clients.',
+    'Sets whether this connection is among the last to be closed when clients exceed their memory limit.',
   complexity: 'O(1)',
   flags: ['admin', ...FLAGS],
   categories: ['admin', 'dangerous', ...CATEGORIES],
@@ -220,7 +220,7 @@ const help = helpOf({
     '    * TYPE NORMAL|MASTER|REPLICA|PUBSUB: the client type.',
     '    * ID <client-id> [<client-id> ...]: the client IDs.',
     'NO-EVICT (ON|OFF)',
-    '    Set a flag that CLIENT LIST shows. Clients are never evicted.',
+    '    Close this connection last if clients exceed their memory limit.',
     'NO-TOUCH (ON|OFF)',
     '    With ON, commands on this connection do not update the access times of keys.',
     'PAUSE <timeout> [WRITE|ALL]',
