@@ -283,7 +283,7 @@ test('an unwritable problem file blocks no change, and status reports it', async
   mkdirSync(join(folder, '.data', 'shop', 'problems.json'));
   const run = local();
   await run.until('Running until Ctrl-C');
-  await run.until('holdfast status may omit problems');
+  await run.until('holdfast status cannot show the conditions');
   save(cluster('shop', { parameters: { 'maxmemory-policy': 'allkeys-lru' } }));
   await expect.poll(() => call(basePort, 'INFO', 'memory'), PATIENTLY).toContain('allkeys-lru');
   expect(status()).toMatchObject({

@@ -30,7 +30,7 @@ import { runCommands } from './commands.ts';
 import { announce, type PlaneContext, readObjects } from './context.ts';
 import { deletionBlocker } from './deletion.ts';
 import type { EventNote } from './file-store.ts';
-import { ProblemFile } from './problem-file.ts';
+import { writeProblems } from './problem-file.ts';
 import type { StartedCluster, StartOptions } from './start-options.ts';
 
 /** The delay after a failed start doubles between these bounds. */
@@ -50,7 +50,6 @@ export class ClusterController implements StartedCluster {
   hasStarted = false;
   readonly #context: ClusterContext;
   readonly #files: ClusterFiles;
-  readonly #problems: ProblemFile;
   #run: ClusterRun | null = null;
   #wanted: ClusterDefinition | null = null;
   /** The reason why the last start failed; '' after a successful one. */
@@ -68,7 +67,6 @@ export class ClusterController implements StartedCluster {
   constructor(context: ClusterContext, name: string) {
     this.#context = context;
     this.#files = clusterFiles(context.directory, name);
-    this.#problems = new ProblemFile(this.#files);
   }
 
   get members(): readonly LocalMember[] {
@@ -135,7 +133,7 @@ export class ClusterController implements StartedCluster {
     if (isSettled && this.#isRestarting) status = { ...status, phase: 'updating' };
     store.writeStatus(object, status);
     if (this.#run?.cluster) {
-      const unwritten = this.#problems.update(status.conditions, this.#run.isStarted);
+      const unwritten = writeProblems(this.#files, status.conditions, this.#run.isStarted);
       this.#announce(object, 'Warning', 'StatusNotWritten', unwritten);
     }
     if (definition === null)

@@ -1,0 +1,54 @@
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import type { ConditionValue } from '#api/schema/blocks.ts';
+import { clusterFiles } from '#local/files.ts';
+import { readProblems, writeProblems } from './problem-file.ts';
+
+const LOST = [
+  { type: 'QuorumHealthy', status: 'False', reason: 'MajorityLost', message: 'two disks' },
+] as ConditionValue[];
+const UNKNOWN = [expect.stringContaining('the conditions are unknown')];
+
+function healthyCluster() {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-problems-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const files = clusterFiles(folder, 'shop');
+  expect(writeProblems(files, [], true)).toBe('');
+  expect(readProblems(files)).toEqual([]);
+  return files;
+}
+
+test.each<[string, (path: string) => void]>([
+  ['the disk is full', (path) => symlinkSync('/dev/full', path)],
+  ['the temporary file cannot be created', (path) => mkdirSync(path)],
+])('a new problem does not read as health if %s', (_, obstruct) => {
+  const files = healthyCluster();
+  const temporary = `${files.problems}.${process.pid}.tmp`;
+  obstruct(temporary);
+  expect(writeProblems(files, LOST, true)).toContain('cannot show');
+  expect(readProblems(files)).toEqual(UNKNOWN);
+  rmSync(temporary, { recursive: true });
+  expect(writeProblems(files, LOST, true)).toBe('');
+  expect(readProblems(files)).toEqual(['MajorityLost: two disks']);
+});
+
+test.each<[string, (path: string) => void]>([
+  ['deleted', (path) => rmSync(path)],
+  ['damaged', (path) => writeFileSync(path, '[')],
+])('a %s file is reported until the next reconcile replaces it', (_, damage) => {
+  const files = healthyCluster();
+  damage(files.problems);
+  expect(readProblems(files)).toEqual(UNKNOWN);
+  writeProblems(files, [], true);
+  expect(readProblems(files)).toEqual([]);
+});
+
+test('the file in a read-only folder is not trusted', () => {
+  const files = healthyCluster();
+  chmodSync(files.root, 0o555);
+  const problems = readProblems(files);
+  chmodSync(files.root, 0o755);
+  expect(problems).toEqual(UNKNOWN);
+});
