@@ -4,13 +4,12 @@
  * follow the layouts in storage/data; job/restore-memory.slow.test.ts compares the result with a real keyspace.
  */
 import type { ByteRange } from '#base/byte-range.ts';
-import { ByteReader, equalBytes, utf8 } from '#base/bytes.ts';
+import { equalBytes, utf8 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { SLOT_COUNT, type SlotRange } from '#base/slot.ts';
 import { keyPrefixOf } from '#protocol/capture/names.ts';
 import { blockBytes } from '#storage/data/arena.ts';
 import { SINGLE_HEADER_BYTES } from '#storage/data/json/page-map.ts';
-import { ID_BYTES, PART } from '#storage/data/stream/parts.ts';
 import { estimateTableBytes } from '#storage/data/table-segments.ts';
 import { TABLE_COUNT, tableOf } from '#storage/keyspace/databases.ts';
 import {
@@ -18,6 +17,7 @@ import {
   EXTENDED_TAG,
   HEADER_BYTES,
   ROOT_BYTES,
+  TIMED_BYTES,
   TYPE_HASH,
   TYPE_JSON,
   TYPE_STREAM,
@@ -31,15 +31,17 @@ import type {
   RecordPartVisitor,
   RecordVisitor,
 } from '#storage/keyspace/transfer/record-visitor.ts';
+import { ChainSize } from './chain-size.ts';
 import { NULL_VISITOR } from './null-visitor.ts';
+
+/** Loaded data takes at most this many times its estimate. */
+export const ESTIMATE_MARGIN = 1.1;
 
 /** Any root other than 0. */
 const STAGED_LIST = 1;
 const EXPIRY_BYTES = 12;
+const FIRST_SCORES_BYTES = 32;
 const TREE_NODE_BYTES = 1024;
-const LIST_HEADER_BYTES = 16;
-/** The share of a list's blocks that its elements fill. */
-const LIST_FILL = 0.93;
 /** A hash, set or sorted set within these limits is packed into one block. */
 const PACKED = { elements: 64, length: 255, bytes: 4096, headerBytes: 8 };
 /** The bytes that each element needs besides its content. */
@@ -49,14 +51,6 @@ const OVERHEAD = {
   packedScore: 9,
   tableScore: 16,
   scoreTree: 16,
-  listElement: 2,
-  streamEntry: 5,
-};
-const STREAM_BYTES = {
-  [PART.ids]: 160,
-  [PART.group]: 160,
-  [PART.consumer]: 80,
-  [PART.pending]: 33,
 };
 
 function lengthOf({ start, end }: ByteRange): number {
@@ -132,11 +126,11 @@ export class MemoryEstimate {
         return next.addScored(score, member);
       },
       addPart: (part) => {
-        this.#value.addPart(part);
+        this.#value.chain.addStreamPart(part);
         return next.addPart(part);
       },
       addElement: (element) => {
-        this.#value.addElement(lengthOf(element));
+        this.#value.chain.addListElement(lengthOf(element));
         next.addElement(element);
       },
     };
@@ -218,22 +212,24 @@ class ValueSize {
   #keyBytes = 0;
   /** The length of a string, or the number of elements. */
   #size = 0;
-  /** The size of a collection in both forms. A list or stream has no table entries. */
+  /** The size of a hash, set or sorted set in both forms. */
   #packedBytes = 0;
+  /** A packed sorted set grows by an eighth more than it needs. */
+  #scoresCapacity = 0;
   #entryBytes = 0;
   #entries = 0;
   #longest = 0;
-  /** The total length of the field names in the previous stream entry. */
-  #nameBytes = 0;
+  readonly chain = new ChainSize();
 
   begin({ type, encoding, expiresAtMs }: RecordHead, key: ByteRange, size: number): void {
     this.table = tableOf(key.bytes, key.start, key.end);
-    this.expiryBytes = expiresAtMs === 0 ? 0 : EXPIRY_BYTES;
     this.#type = type;
     this.#hasFieldExpiry = type === TYPE_HASH && (encoding & ENCODING_TIMED) !== 0;
+    this.expiryBytes = expiresAtMs !== 0 || this.#hasFieldExpiry ? EXPIRY_BYTES : 0;
     this.#keyBytes = HEADER_BYTES + lengthOf(key);
     this.#size = size;
-    this.#packedBytes = this.#entryBytes = this.#entries = this.#longest = this.#nameBytes = 0;
+    this.#packedBytes = this.#entryBytes = this.#entries = this.#longest = this.#scoresCapacity = 0;
+    this.chain.reset();
   }
 
   addPair(name: number, value: number): void {
@@ -243,21 +239,16 @@ class ValueSize {
   addScored(member: number): void {
     this.#addEntry(member, 0, OVERHEAD.packedScore, OVERHEAD.tableScore);
     this.#entryBytes += this.#entries === 1 ? TREE_NODE_BYTES : OVERHEAD.scoreTree;
-  }
-
-  addPart(part: ByteRange): void {
-    this.#packedBytes += this.#streamPartBytes(part);
-  }
-
-  addElement(length: number): void {
-    this.#packedBytes ||= LIST_HEADER_BYTES;
-    this.#packedBytes += (length + OVERHEAD.listElement) / LIST_FILL;
+    const need = PACKED.headerBytes + this.#packedBytes;
+    this.#scoresCapacity ||= FIRST_SCORES_BYTES;
+    if (need > this.#scoresCapacity) this.#scoresCapacity = blockBytes(need + (need >> 3));
   }
 
   get loadedBytes(): number {
     if (this.#type === TYPE_STRING) return blockBytes(this.#keyBytes + this.#size);
+    const rootBytes = this.#hasFieldExpiry ? TIMED_BYTES : ROOT_BYTES;
     // The record of an extended type ends with its type number.
-    const recordBytes = this.#keyBytes + ROOT_BYTES + Number(this.#type > EXTENDED_TAG);
+    const recordBytes = this.#keyBytes + rootBytes + Number(this.#type > EXTENDED_TAG);
     return blockBytes(recordBytes) + this.#collectionBytes();
   }
 
@@ -280,32 +271,13 @@ class ValueSize {
   }
 
   #collectionBytes(): number {
+    if (this.#entries === 0) return this.chain.bytes;
     // A JSON document with one page is one block. With more pages, it is a hash.
     if (this.#type === TYPE_JSON && this.#size === 1)
       return blockBytes(SINGLE_HEADER_BYTES + this.#longest);
-    const bytes = PACKED.headerBytes + Math.ceil(this.#packedBytes);
+    const bytes = PACKED.headerBytes + this.#packedBytes;
     if (bytes <= PACKED.bytes && this.#entries <= PACKED.elements && this.#longest <= PACKED.length)
-      return blockBytes(bytes);
-    return this.#entries === 0 ? bytes : this.#entryBytes + estimateTableBytes(this.#entries);
-  }
-
-  /** Consecutive entries share their field names. Names of the same total length are assumed to be the same. */
-  #streamPartBytes({ bytes, start, end }: ByteRange): number {
-    const reader = new ByteReader(bytes, start, end);
-    const kind = reader.uint8() as (typeof PART)[keyof typeof PART];
-    if (kind !== PART.entry) return STREAM_BYTES[kind];
-    reader.skip(ID_BYTES);
-    const fields = reader.leb128();
-    const contentBytes = reader.left;
-    let nameBytes = 0;
-    for (let field = 0; field < fields; field++) {
-      const before = reader.left;
-      reader.skipShortBlock();
-      nameBytes += before - reader.left;
-      reader.skipShortBlock();
-    }
-    const sharedBytes = nameBytes === this.#nameBytes ? nameBytes : 0;
-    this.#nameBytes = nameBytes;
-    return OVERHEAD.streamEntry + contentBytes - sharedBytes;
+      return this.#scoresCapacity || blockBytes(bytes);
+    return this.#entryBytes + estimateTableBytes(this.#entries);
   }
 }

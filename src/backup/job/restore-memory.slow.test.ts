@@ -2,7 +2,12 @@
 import { expect, test } from 'vitest';
 import { planImport } from '#backup/convert/rdb/import.ts';
 import { exportRdb, loadRdb } from '#backup/convert/testing/rdb-file.ts';
-import { MemoryEstimate, sumOfSlots } from '#backup/convert/memory-estimate.ts';
+import { Prng } from '#base/prng.ts';
+import { scaled, SEED } from '#base/testing/seeds.ts';
+import { ESTIMATE_MARGIN, MemoryEstimate, sumOfSlots } from '#backup/convert/memory-estimate.ts';
+import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
+import { CommandIndex } from '#engine/commands/command-index.ts';
+import { admittedCommands } from '#engine/commands/table.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { MemoryTierFile } from '#storage/keyspace/testing/memory-file.ts';
@@ -45,6 +50,43 @@ test.each(Object.keys(COMMANDS))('the estimate for %s is near the loaded size', 
     const estimated = slotMemory.loaded.reduce((sum, bytes) => sum + bytes);
     const ratio = estimated / loadRdb(file).driver.keyspace.memoryBytes;
     expect.soft(Math.abs(ratio - 1), `${elements} elements of ${length} bytes`).toBeLessThan(0.2);
+  }
+});
+
+const ALL_COMMANDS = new CommandIndex(admittedCommands(false, '8.0'));
+const VARIED: typeof COMMANDS = {
+  ...COMMANDS,
+  'hashes with field expiry': (key, value, at) => `HSETEX ${key} EX 9999 FIELDS 1 ${at} ${value}`,
+  'streams with changing names': (key, value, at) => `XADD ${key} ${at * 1e7}-1 ${value} ${at}`,
+  'streams with pending entries': (key, value, at) =>
+    `XADD ${key} 1-${at} f ${value};XGROUP CREATE ${key} g${at % 3} 0;XREADGROUP GROUP g${at % 3} c${at % 7} STREAMS ${key} >`,
+  'JSON documents': (key, value, at) =>
+    `JSON.SET ${key} $ {} NX;JSON.SET ${key} $.f${at} "${value}"`,
+  'Bloom filters': (key, value) => `BF.ADD ${key} ${value}`,
+};
+
+test.each(Object.keys(VARIED))(`%s of any shape stay within the margin (SEED=${SEED})`, (name) => {
+  const random = new Prng(SEED);
+  const upTo = (max: number) => Math.floor(max ** (random.below(1000) / 1000));
+  for (let round = 0; round < scaled(6, 60); round++) {
+    const [elements, length] = [upTo(600), upTo(5000)];
+    const host = new TestHost(undefined, ALL_COMMANDS);
+    const client = host.connect();
+    for (let at = 0; at < elements * Math.ceil(50 / elements); at++) {
+      const key = `{tag}${Math.floor(at / elements)}`;
+      for (const command of VARIED[name](key, String(at).padStart(length, 'x'), at).split(';'))
+        expect(client.send(...command.split(' '))).not.toMatch(/^-ERR/);
+    }
+    const file = fileOf(host.keyspace, { ...HEAD, formatLevel: FORMAT_LEVEL });
+    const estimate = new MemoryEstimate();
+    new SnapshotReader(null, estimate.snapshotVisitor()).push(file);
+    const { keyspace } = new Driver('replica');
+    new SnapshotReader(keyspace).push(file);
+    // The expiry heap grows by whole pages.
+    const loadedBytes = keyspace.memoryBytes - (name.includes('expir') ? 192 << 10 : 0);
+    const ratio = loadedBytes / sumOfSlots(estimate.bySlot().loaded, [[0, 16_383]]);
+    expect.soft(ratio, `${elements} elements of ${length} bytes`).toBeLessThan(ESTIMATE_MARGIN);
+    expect.soft(ratio, `${elements} elements of ${length} bytes`).toBeGreaterThan(0.7);
   }
 });
 
