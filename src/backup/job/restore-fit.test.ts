@@ -64,29 +64,34 @@ test('RDB files without room for the reservations are refused before any transfe
   );
 });
 
-test('an eviction policy allows no more excess than one write, and noeviction still accepts it', () => {
+test.each([
+  ['backup', false],
+  ['backup', true],
+  ['rdb', false],
+])('a restore (%s, apportioned: %s) never evicts keys silently', (kind, isApportioned) => {
   const { file } = backupWith(0);
-  const cases = [0, 16 * MIB].flatMap((reserved) =>
-    [false, true].map((isApportioned) => ({ reserved, isApportioned })),
-  );
-  for (const { reserved, isApportioned } of cases) {
-    const restore = (excess: number, policy: string) => () => {
+  const isMeasured = kind === 'backup' && !isApportioned;
+  for (const reserved of [0, 16 * MIB]) {
+    const restore = (excess: number, policy: string) => {
       const captures = reserved === 0 ? [] : [{ name: 'orders', maxBytes: reserved }];
       const limits = restoreLimits({ maxmemoryBytes: 192 * MIB }, captures as CaptureDefinition[], {
         'maxmemory-policy': policy,
       });
-      const content = contentOf('backup', 192 * MIB - reserved + excess, isApportioned);
-      refuseUnfit({ ...limits, clusterMode: true }, SHARDS, content);
+      const content = contentOf(kind, 192 * MIB - reserved + excess, isApportioned);
+      const evicted = refuseUnfit({ ...limits, clusterMode: true }, SHARDS, content);
       const counter = recordCounter(limits, SHARDS, content);
       new SnapshotReader(null, counter?.visitor).push(file);
-      counter?.finish();
+      return counter?.finish() ?? evicted;
     };
     for (const policy of ['allkeys-lru', 'volatile-ttl']) {
-      for (const excess of [-MIB, 0, 100_000]) expect(restore(excess, policy)).not.toThrow();
-      for (const excess of [MIB / 2, 3 * MIB])
-        expect(restore(excess, policy)).toThrow('could evict restored keys');
+      for (const excess of isMeasured ? [-MIB, 0] : [-18 * MIB])
+        expect(restore(excess, policy)).toEqual([]);
+      for (const excess of isMeasured ? [MIB / 2, 3 * MIB] : [-15 * MIB, 0])
+        expect(() => restore(excess, policy)).toThrow('could evict restored keys');
+      for (const kibibytes of isMeasured ? [1, 256] : [])
+        expect(restore(kibibytes << 10, policy).join()).toContain(`by about ${kibibytes} KiB`);
     }
-    expect(restore(3 * MIB, 'noeviction')).not.toThrow();
+    expect(restore(kind === 'rdb' ? 0 : 3 * MIB, 'noeviction')).toEqual([]);
   }
 });
 

@@ -1,5 +1,5 @@
 /** Refuses a restore whose data does not fit the members of the new cluster. Each check throws `DoesNotFit`. */
-import { MemoryEstimate, sumOfSlots } from '#backup/convert/memory-estimate.ts';
+import { ESTIMATE_MARGIN, MemoryEstimate, sumOfSlots } from '#backup/convert/memory-estimate.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { CheckTask, MemoryLimits, RestoreLimits } from '#protocol/backup/task.ts';
 import { loadableBytes } from '#protocol/config/budget.ts';
@@ -14,40 +14,40 @@ const RESIDENT_CHECK_BYTES = 16 << 20;
 const RESERVATION_TOLERANCE = 1.02;
 /** A full cache exceeds `maxmemory` by its last write, and its backup must fit a shard of the same size. */
 const LAST_WRITE_BYTES = 256 << 10;
-/**
- * The estimate for a stream omits the free space in its blocks, which adds up to this factor. With an eviction policy
- * it is not applied, because overestimated events would hide a part of their capture's reservation.
- */
-const EVENT_GROWTH = 1.15;
 const ALL_SLOTS = [[0, SLOT_COUNT - 1]] as const;
 
-/** Rejects a backup that cannot fit the new cluster, before any data is transferred. */
+/**
+ * Rejects a backup that cannot fit the new cluster, before any data is transferred. Returns descriptions of the data
+ * that the shards will evict.
+ */
 export function refuseUnfit(
   task: Pick<CheckTask, 'clusterMode'> & RestoreLimits,
   shards: CheckTask['shards'],
   content: Content,
-): void {
+): string[] {
   const { furtherKeys } = content;
   if (task.clusterMode && furtherKeys > 0) {
     const what = `${furtherKeys} keys are in databases 1 to 15, which require a cluster with clusterMode: false`;
     throw new BackupJobError('DoesNotFit', what);
   }
+  const isEstimated = content.kind === 'rdb';
   // The events in a backup are unknown until `recordCounter` has read them.
-  const reservedBytes = content.kind === 'rdb' ? unusedReservations(task, []) : 0;
-  for (const { name, slots } of shards) {
-    checkFit(content, name, content.memoryFor(slots), task);
+  const reservedBytes = isEstimated ? unusedReservations(task, []) : 0;
+  return shards.flatMap(({ name, slots }) => {
+    const dataBytes = content.memoryFor(slots);
+    checkFit(content, name, dataBytes, task);
     checkResident(content, name, content.residentFor(slots), task);
-    if (!content.isApportioned(slots))
-      checkRoom(name, content.memoryFor(slots), reservedBytes, task);
-  }
+    if (content.isApportioned(slots)) return [];
+    return checkRoom(name, { dataBytes, reservedBytes, isEstimated }, task);
+  });
 }
 
 interface RecordCounter {
   readonly visitor: RecordPartVisitor;
   /** Checks the resident limit of each shard. */
   checkAfter(sourceBytes: number): void;
-  /** Also checks the reservations and eviction. Call it after the last record. */
-  finish(): void;
+  /** Also checks the reservations and eviction. Call it after the last record. Its result replaces that of `refuseUnfit`. */
+  finish(): string[];
 }
 
 /**
@@ -75,20 +75,18 @@ export function recordCounter(
       checkResident(content, name, bytes, limits);
     }
   };
-  const finish = (): void => {
+  const finish = (): string[] => {
     checkAfter(Infinity);
     // The manifest has the exact total, but its shares follow the size of the files, which overstates streams.
     const { loaded } = estimate.bySlot();
     const scale = content.memoryFor(ALL_SLOTS) / (sumOfSlots(loaded, ALL_SLOTS) || Infinity);
-    for (const { name, slots } of shards) {
-      const eventBytes = estimate.captureBytes.map(
-        (bytes) => (evicts ? 1 : EVENT_GROWTH) * sumOfSlots(bytes, slots),
-      );
-      const dataBytes = content.isApportioned(slots)
-        ? scale * sumOfSlots(loaded, slots)
-        : content.memoryFor(slots);
-      checkRoom(name, dataBytes, unusedReservations(limits, eventBytes), limits);
-    }
+    return shards.flatMap(({ name, slots }) => {
+      const eventBytes = estimate.captureBytes.map((bytes) => sumOfSlots(bytes, slots));
+      const isEstimated = content.isApportioned(slots);
+      const dataBytes = isEstimated ? scale * sumOfSlots(loaded, slots) : content.memoryFor(slots);
+      const reservedBytes = unusedReservations(limits, eventBytes);
+      return checkRoom(name, { dataBytes, reservedBytes, isEstimated }, limits);
+    });
   };
   return { visitor: estimate.snapshotVisitor(), checkAfter, finish };
 }
@@ -104,16 +102,34 @@ function unusedReservations(
   );
 }
 
-/** Refuses a shard that would evict restored keys, or has no room for the reservations of its change captures. */
+interface ShardSize {
+  readonly dataBytes: number;
+  readonly reservedBytes: number;
+  /** False if a member has measured `dataBytes`. */
+  readonly isEstimated: boolean;
+}
+
+/**
+ * Refuses a shard that could evict restored keys, or has no room for the reservations of its change captures. The only
+ * exception is the excess of a full cache, which the result describes.
+ */
 function checkRoom(
   shard: string,
-  dataBytes: number,
-  reservedBytes: number,
+  { dataBytes, reservedBytes, isEstimated }: ShardSize,
   { maxmemoryBytes, maxResidentBytes, evicts }: RestoreLimits,
-): void {
-  const bytes = dataBytes + reservedBytes;
-  const lacksRoom = reservedBytes > 0 && bytes > maxmemoryBytes * RESERVATION_TOLERANCE;
-  if (!lacksRoom && !(evicts && bytes > maxmemoryBytes + LAST_WRITE_BYTES)) return;
+): string[] {
+  const lacksRoom =
+    reservedBytes > 0 && dataBytes + reservedBytes > maxmemoryBytes * RESERVATION_TOLERANCE;
+  const hasMargin = evicts && isEstimated;
+  const bytes = hasMargin ? dataBytes * ESTIMATE_MARGIN : dataBytes;
+  const evictedBytes = evicts ? bytes + reservedBytes - maxmemoryBytes : 0;
+  if (!lacksRoom && evictedBytes <= 0) return [];
+  if (!lacksRoom && !isEstimated && evictedBytes <= LAST_WRITE_BYTES) {
+    const size = `${Math.ceil(evictedBytes / 1024)} KiB`;
+    return [
+      `the keys that maxmemory-policy evicts from shard ${shard}, which exceeds maxmemory by about ${size}`,
+    ];
+  }
   const remedies = [
     'more shards',
     maxResidentBytes ? 'a larger spec.dataTiering.capacity' : 'more memory',
@@ -123,7 +139,7 @@ function checkRoom(
   const reserved =
     reservedBytes > 0 ? `, its change captures reserve ${mebibytes(reservedBytes)} more` : '';
   const what =
-    `shard ${shard} would take about ${mebibytes(dataBytes)}${reserved}, and its members have ${mebibytes(maxmemoryBytes)}` +
+    `shard ${shard} would take ${hasMargin ? 'up to' : 'about'} ${mebibytes(bytes)}${reserved}, and its members have ${mebibytes(maxmemoryBytes)}` +
     `${evicts ? ', so they could evict restored keys' : ''}: ${remedies.slice(0, -1).join(', ')} or ${remedies.at(-1)} are needed`;
   throw new BackupJobError('DoesNotFit', what);
 }
@@ -171,12 +187,13 @@ function checkResident(
   { hasIndexes }: Content,
   shard: string,
   bytes: number,
-  { maxResidentBytes }: MemoryLimits,
+  { maxResidentBytes, evicts }: RestoreLimits,
 ): void {
-  if (!maxResidentBytes || bytes <= maxResidentBytes) return;
+  const maxBytes = evicts ? bytes * ESTIMATE_MARGIN : bytes;
+  if (!maxResidentBytes || maxBytes <= maxResidentBytes) return;
   const data = hasIndexes ? 'keys, search indexes' : 'keys';
   const what =
-    `shard ${shard} needs at least ${mebibytes(bytes)} of memory for ${data} and values that cannot move to disk ` +
+    `shard ${shard} needs at least ${mebibytes(maxBytes)} of memory for ${data} and values that cannot move to disk ` +
     '(streams, hashes with field expiry, and values below 128 bytes or above 1 MiB), and its members have a ' +
     `resident limit of ${mebibytes(maxResidentBytes)}: more shards or more memory are needed`;
   throw new BackupJobError('DoesNotFit', what);

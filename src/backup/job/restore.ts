@@ -46,8 +46,8 @@ export async function checkRestore(task: CheckTask, store: Store, emit: Reporter
 
 export async function restore(task: RestoreTask, store: Store, emit: Reporter): Promise<void> {
   const content = await openContent(store, task);
-  const seeds = await uploadContent(task, content, new Progress(emit));
-  emit({ type: 'restored', seeds, leftOut: content.leftOut });
+  const { seeds, evicted } = await uploadContent(task, content, new Progress(emit));
+  emit({ type: 'restored', seeds, leftOut: [...content.leftOut, ...evicted] });
 }
 
 /** Builds and uploads the initial snapshots. An error that `progress` throws cancels the upload. */
@@ -56,9 +56,9 @@ export async function uploadContent(
   content: Content,
   progress: Progress,
   headOf?: (shard: ShardAccess) => NewShard['head'],
-): Promise<InitialSnapshotResult[]> {
+): Promise<{ seeds: InitialSnapshotResult[]; evicted: string[] }> {
   const { cluster } = task;
-  refuseUnfit(task, cluster.shards, content);
+  let evicted = refuseUnfit(task, cluster.shards, content);
   const deliveries = cluster.shards.map((shard) => {
     return new SnapshotDelivery(shard, clientsOf(cluster, shard));
   });
@@ -88,11 +88,12 @@ export async function uploadContent(
       progress.done(bytes);
     };
     await content.streamInto(reshape, after, counter?.visitor);
-    counter?.finish();
+    evicted = counter?.finish() ?? evicted;
     const results = reshape.finish();
     await sendAll(true);
     await Promise.all(deliveries.map((delivery, i) => delivery.finish(results[i].digest)));
-    return results.map((result, i) => ({ shard: cluster.shards[i].name, ...result }));
+    const seeds = results.map((result, i) => ({ shard: cluster.shards[i].name, ...result }));
+    return { seeds, evicted };
   } finally {
     for (const delivery of deliveries) delivery.close();
   }

@@ -34,11 +34,12 @@ export async function uploadCopy(
     );
   }
   if (!isAtLeast(config.engineVersion, '7.3')) refuseLaterLibraries(content);
-  return await uploadContent(config, content, progress, (shard) => ({
+  const { seeds } = await uploadContent(config, content, progress, (shard) => ({
     following: initialRecords(config.epoch, positions),
     formatLevel: Math.max(FOLLOWING_LEVEL, ...content.heads.map((head) => head.formatLevel)),
     ...(slots && { libraries: librariesFor(shard, content, slots) }),
   }));
+  return seeds;
 }
 
 /** A shard takes its libraries from the source shard that owns its lowest slot. */
