@@ -15,9 +15,9 @@ const IS_FULL = process.env['CHAOS_FULL'] === '1';
 const NOT_LINEARIZABLE = /VIOLATION: the history is not linearizable/;
 
 /** Runs a line of the manual with further options. */
-async function chaos(command: string, minutes: number) {
+async function chaos(command: string, minutes: number, seed = SEED) {
   const out = mkdtempSync(join(tmpdir(), 'holdfast-chaos-'));
-  const options = ` --minutes ${minutes} --seed ${SEED} --out "$1"`;
+  const options = ` --minutes ${minutes} --seed ${seed} --out "$1"`;
   const script = `exec ${command}${command.includes(' -- ') ? '' : ' --'}${options}`;
   const child = spawn('sh', ['-c', script, 'sh', out], { stdio: ['ignore', 'pipe', 'inherit'] });
   onTestFinished(({ task }) => {
@@ -63,7 +63,11 @@ describe.runIf(missingForChaos() === '')(`seed ${SEED}`, { timeout: 1_800_000 },
   });
 
   test.runIf(IS_FULL)('Porcupine catches a build that does not sync its log', async () => {
-    const run = await chaos(lineOf('docs/how-to/test-faults.md', '--bug no-sync'), 0.5);
+    const command = lineOf('docs/how-to/test-faults.md', '--bug no-sync');
+    let run = await chaos(command, 0.5);
+    // A client sees the bug only if no surviving copy has its write, and not every round has such a power loss.
+    for (let next = 1; next <= 5 && !NOT_LINEARIZABLE.test(run.output); next++)
+      run = await chaos(command, 0.5, SEED + next);
     expect(run.output).toMatch(NOT_LINEARIZABLE);
     expect(run.code).toBe(1);
   });
