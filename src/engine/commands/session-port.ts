@@ -100,5 +100,9 @@ export interface SessionPort {
   readonly watchBytes: number;
   /** Watches the key bytes[start, end). */
   watch(bytes: Uint8Array, start: number, end: number): void;
+  /** False if the watched keys of all connections take too much of the client memory. */
+  readonly mayWatchMany: boolean;
+  /** Releases the watched keys, and makes the next EXEC abort. */
+  abortWatch(): void;
   unwatch(): void;
 }

@@ -235,7 +235,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
 
   /** The session has state that cannot survive a step-down: pending replies, MULTI or WATCH (W6). */
   get dependsOnRole(): boolean {
-    return this.hasPending || this.transaction.open || this.transaction.watchCount > 0;
+    return this.hasPending || this.transaction.open || this.transaction.isWatching;
   }
 
   /** The session receives pushes: Pub/Sub messages, MONITOR output or invalidations. */

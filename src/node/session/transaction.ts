@@ -53,14 +53,14 @@ export class Transaction {
   bytes = 0;
   /** Memory of the watched keys, in bytes. */
   watchBytes = 0;
-  /** SWAPDB has changed a watched key. */
-  #swapped = false;
+  /** SWAPDB has changed a watched key, or a WATCH was refused. */
+  #isInvalid = false;
   #args: PackedArguments | null = null;
   /** Keyed by stored key name. */
   readonly #watched = new Map<string, WatchToken>();
 
-  get watchCount(): number {
-    return this.#watched.size;
+  get isWatching(): boolean {
+    return this.#isInvalid || this.#watched.size > 0;
   }
 
   /** A queued command changes keys. */
@@ -125,21 +125,27 @@ export class Transaction {
   }
 
   unwatch(keyspace: Keyspace): void {
-    this.#swapped = false;
+    this.#isInvalid = false;
     if (this.#watched.size === 0) return;
     for (const token of this.#watched.values()) keyspace.unwatch(token);
     this.#watched.clear();
     this.watchBytes = 0;
   }
 
+  /** Releases the watched keys, and makes the next EXEC abort. */
+  abortWatch(keyspace: Keyspace): void {
+    this.unwatch(keyspace);
+    this.#isInvalid = true;
+  }
+
   /** A SWAPDB was rolled back, so the watched keys may be those of another database. */
   swapUndone(): void {
-    this.#swapped ||= this.#watched.size > 0;
+    this.#isInvalid ||= this.#watched.size > 0;
   }
 
   /** Like {@link anyModified}, but ignores expiry and records no hazard. For CLIENT LIST. */
   isOutdated(keyspace: Keyspace): boolean {
-    return this.#swapped || this.#watched.values().some((token) => keyspace.changedSince(token));
+    return this.#isInvalid || this.#watched.values().some((token) => keyspace.changedSince(token));
   }
 
   /**
@@ -147,7 +153,7 @@ export class Transaction {
    * waits until the last effects on the keys are committed (rule W2 in docs/internals/write-path.md).
    */
   anyModified(keyspace: Keyspace): boolean {
-    if (this.#swapped) return true;
+    if (this.#isInvalid) return true;
     for (const token of this.#watched.values()) if (keyspace.modifiedSince(token)) return true;
     return false;
   }
@@ -164,11 +170,11 @@ export class Transaction {
       if (one === other || (physicalDb !== one && physicalDb !== other)) continue;
       const own = key.subarray(clientNameStart(key, 0, key.length));
       const twin = storedNameIn(physicalDb === one ? other : one, own);
-      this.#swapped ||=
+      this.#isInvalid ||=
         keyspace.modifiedSince(token) ||
         keyspace.findKey(key, 0, key.length, false) !== 'none' ||
         keyspace.findKey(twin, 0, twin.length, false) !== 'none';
-      if (this.#swapped) return;
+      if (this.#isInvalid) return;
       keyspace.unwatch(token);
       this.#watched.delete(token.key);
       this.watchBytes -= token.key.length + HEAP_BYTES_PER_KEY;

@@ -509,4 +509,6 @@ export const MEMORY_ERRORS = {
     `ERR collection has reached the limit of ${limit} elements; remove elements or use another key`,
   keys: (limit: number): string =>
     `ERR too many keys or options: they need more than the ${limit} bytes that one connection may use; split the command`,
+  watches:
+    'OOM command not allowed: watched keys take half of the client memory limit; retry the transaction or watch fewer keys',
 } as const;

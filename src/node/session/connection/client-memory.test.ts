@@ -362,17 +362,47 @@ test('input that a paused socket has read ahead holds no commands, because only 
 test('clients that hold all memory while they wait for more are closed after 20 seconds', () => {
   const host = smallHost();
   const { clientMemory } = host.serving;
-  const watchers = Array.from({ length: 100 }, () => host.connect());
+  // Each stays within the amount that WATCH always accepts.
+  const watchers = Array.from({ length: 300 }, () => host.connect());
   const other = host.connect();
   let round = 0;
   const watchMore = (): void => {
+    round++;
     for (const client of watchers) {
       if (client.connection.state !== 'open') client.session.closed();
-      else if (!client.session.input.stopped) client.send('WATCH', `{t}${round++}`.padEnd(KIB));
+      else if (!client.session.input.stopped) client.send('WATCH', `{t}${round % 7}`);
     }
   };
   pass(host, 15_000, watchMore);
   expect([other.send('PING'), clientMemory.evictedCount]).toEqual(['', 0]);
   pass(host, 12_000, watchMore);
   expect(other.connection.take()).toBe('+PONG\r\n');
+});
+
+test.each([1, 10, 100])(
+  'clients that keep watching %i more keys delay no other client',
+  (count) => {
+    const host = smallHost();
+    const watchers = Array.from({ length: 50 }, () => host.connect());
+    const other = host.connect();
+    const replies = new Set<string>();
+    let key = 0;
+    pass(host, 500, () => {
+      for (const client of watchers)
+        replies.add(client.send('WATCH', ...Array.from({ length: count }, () => `{t}${key++}`)));
+      expect(other.send('WATCH', 'k')).toBe('+OK\r\n');
+    });
+    expect([...replies]).toEqual(['+OK\r\n', expect.stringMatching(/^-OOM .* watched keys/)]);
+    expect(host.serving.clientMemory.evictedCount).toBe(0);
+  },
+);
+
+test('the transaction after a refused WATCH aborts, and the next one runs', () => {
+  const host = smallHost();
+  for (let at = 0; at < 5; at++) host.connect().send('WATCH', LARGE);
+  const client = host.connect();
+  const increment = () => client.send('MULTI') + client.send('INCR', 'k') + client.send('EXEC');
+  expect(client.send('WATCH', LARGE)).toMatch(/^-OOM/);
+  expect(increment()).toBe('+OK\r\n+QUEUED\r\n*-1\r\n');
+  expect(increment()).toBe('+OK\r\n+QUEUED\r\n*1\r\n:1\r\n');
 });

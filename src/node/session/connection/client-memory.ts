@@ -198,6 +198,13 @@ export class ClientMemory {
     return this.#bufferBytes + bytes <= this.#bufferLimitBytes * (1 - INPUT_MARGIN);
   }
 
+  /** True if watched keys take half of the limit. Unlike replies, they are not freed while commands wait. */
+  get isFullOfWatches(): boolean {
+    if (!this.isInputTight) return false;
+    const bytes = this.#counted.reduce((sum, { user }) => sum + (user.watchBytes ?? 0), 0);
+    return bytes * 2 > this.#bufferLimitBytes;
+  }
+
   /** Do more connections with these fixed costs fit? */
   hasCapacityFor(bytes: number): boolean {
     const { clientBytes, evictsKeys = false, unusedBytes, sharedBytes } = this.#limits();
@@ -263,7 +270,9 @@ export class ClientMemory {
     this.#evictStalled(nowMs, elapsedMs);
     if (this.#holdsAll) this.#heldMs += elapsedMs;
     if (this.isOver) this.#overMs += elapsedMs;
-    if (this.#overMs >= DEADLOCK_MS) this.#evictLargest(this.#large);
+    // The remaining clients need room to finish, or the next deadlock would follow at once.
+    if (this.#overMs >= DEADLOCK_MS)
+      this.#evictLargest(this.#large, this.#limitedBytes - this.#ordinaryLimitBytes / 2);
     if (this.isOver && this.#heldMs >= MAX_OVER_MS && !this.#isRationed)
       this.#rationedLimitBytes = (this.#limitedBytes + this.#ceilingBytes) / 2;
   }

@@ -383,6 +383,14 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     this.transaction.watch(this.host.keyspace, bytes, start, end);
   }
 
+  get mayWatchMany(): boolean {
+    return !this.host.clientMemory.isFullOfWatches;
+  }
+
+  abortWatch(): void {
+    this.transaction.abortWatch(this.host.keyspace);
+  }
+
   unwatch(): void {
     this.transaction.unwatch(this.host.keyspace);
   }

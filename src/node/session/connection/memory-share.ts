@@ -19,6 +19,8 @@ export interface MemoryUser extends Waiter {
   readonly bufferBytes: number;
   /** The part of those that running its commands frees. */
   readonly inputBytes?: number;
+  /** The part that its watched keys take. */
+  readonly watchBytes?: number;
   /** Its unread pushes. It counts only a part of those that it shares, but they rank it in full for eviction. */
   readonly unreadPushBytes?: number;
   /** Changes by the bytes that the client sends or reads. */
