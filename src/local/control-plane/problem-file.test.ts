@@ -1,4 +1,12 @@
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -36,6 +44,7 @@ test.each<[string, (path: string) => void]>([
 
 test.each<[string, (path: string) => void]>([
   ['deleted', (path) => rmSync(path)],
+  ['stale', (path) => utimesSync(path, 0, Date.now() / 1000 - 31)],
   ['damaged', (path) => writeFileSync(path, '[')],
 ])('a %s file is reported until the next reconcile replaces it', (_, damage) => {
   const files = healthyCluster();
