@@ -24,7 +24,7 @@ import { SnapshotDelivery } from './snapshot-delivery.ts';
 /** Rejects if the source is damaged or unsupported, or if it does not fit the new cluster. */
 export async function checkRestore(task: CheckTask, store: Store, emit: Reporter): Promise<void> {
   const content = await openContent(store, task);
-  refuseUnfit(task, task.shards, content);
+  let evicted = refuseUnfit(task, task.shards, content);
   if (!isAtLeast(task.engineVersion, '7.3')) refuseLaterLibraries(content);
   const counter = task.isDryRun === true ? recordCounter(task, task.shards, content) : null;
   if (counter !== null) {
@@ -39,9 +39,10 @@ export async function checkRestore(task: CheckTask, store: Store, emit: Reporter
       () => Promise.resolve(),
       counter.visitor,
     );
-    counter.finish();
+    evicted = counter.finish();
   }
-  emit({ type: 'checked' });
+  const leftOut = task.isDryRun === true ? [...content.leftOut, ...evicted] : [];
+  emit({ type: 'checked', ...(leftOut.length > 0 && { leftOut }) });
 }
 
 export async function restore(task: RestoreTask, store: Store, emit: Reporter): Promise<void> {

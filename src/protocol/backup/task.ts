@@ -215,8 +215,12 @@ export type Report =
       readonly leftOut: readonly string[];
     }
   | { readonly type: 'verified'; readonly records: number; readonly sizeBytes: number }
-  /** After a key check, `keys` has the fingerprints of the job's keys. */
-  | { readonly type: 'checked'; readonly keys?: readonly string[] }
+  /** After a key check, `keys` has the fingerprints of the job's keys. A dry run predicts `leftOut`. */
+  | {
+      readonly type: 'checked';
+      readonly keys?: readonly string[];
+      readonly leftOut?: readonly string[];
+    }
   | { readonly type: 'removed' }
   | {
       readonly type: 'exported';

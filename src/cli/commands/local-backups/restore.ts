@@ -140,10 +140,11 @@ async function replayAndStart(
 async function check(cluster: NewCluster, backup: Backup, isDryRun = false): Promise<void> {
   const { engineVersion, numShards } = cluster.definition.spec;
   const shards = newShardsOf(numShards);
-  await runTask(
+  const { leftOut = [] } = await runTask(
     { ...taskFields(cluster, backup), task: 'check', shards, engineVersion, isDryRun },
     'checked',
   );
+  for (const what of leftOut) console.log(`would be omitted: ${what}`);
 }
 
 async function start(cluster: NewCluster, backup: Backup, onUploaded?: () => void): Promise<void> {
