@@ -5,7 +5,6 @@ import { crc32c } from '#base/crc32c.ts';
 import { lebBytes } from '#base/leb.ts';
 import { blockBytes } from '#storage/data/arena.ts';
 import { entryBytesOf, HEADER, MAX_INLINE, NODE_BYTES } from '#storage/data/list/blocks.ts';
-import { FIRST_BYTES } from '#storage/data/list/chain.ts';
 import { EntryContent } from '#storage/data/stream/entry-content.ts';
 import { halfAt } from '#storage/data/stream/id.ts';
 import { NODE_HEADER } from '#storage/data/stream/id-chain.ts';
@@ -14,8 +13,7 @@ import { ID_BYTES, PART } from '#storage/data/stream/parts.ts';
 const LONG_ELEMENT_HEADER_BYTES = 4;
 /** The defaults of `stream-node-max-entries` and `stream-node-max-bytes`. */
 const FULL_NODE = { entries: 100, bytes: 4096 };
-const STREAM_BYTES = { root: 72, group: 96, consumer: 64, nodeIndex: 16, entryHead: 26 };
-const MAX_INHERITED_BYTES = 64 << 10;
+const STREAM_BYTES = { root: 72, group: 96, consumer: 64, nodeIndex: 16 };
 const PENDING = { entryBytes: 32, firstEntries: 4, nodeEntries: 126 };
 
 function pendingNodeBytes(entries: number): number {
@@ -32,10 +30,11 @@ function pendingBytes(count: number): number {
 }
 
 export class ChainSize {
+  /** XDEL has removed entries, so a load groups the others into different nodes. */
+  hasGaps = false;
   /** Everything except the last node. */
   #closedBytes = 0;
   /** The last node. */
-  #capacity = 0;
   #usedBytes = 0;
   #entries = 0;
   /** A stream node is full when its entries would fill a listpack in Redis. */
@@ -50,26 +49,23 @@ export class ChainSize {
   readonly #content = new EntryContent();
 
   get bytes(): number {
-    return this.#closedBytes + this.#capacity + pendingBytes(this.#pending);
+    return this.#closedBytes + blockBytes(this.#usedBytes) + pendingBytes(this.#pending);
   }
 
   reset(): void {
-    this.#closedBytes = this.#capacity = this.#usedBytes = this.#entries = this.#pending = 0;
+    this.#closedBytes = this.#usedBytes = this.#entries = this.#pending = 0;
+    this.hasGaps = false;
   }
 
   addListElement(length: number): void {
     const bytes = entryBytesOf(length);
     if (length > MAX_INLINE) this.#closedBytes += blockBytes(LONG_ELEMENT_HEADER_BYTES + length);
-    this.#capacity ||= FIRST_BYTES;
-    if (HEADER + this.#usedBytes + bytes > NODE_BYTES) {
-      this.#closedBytes += this.#capacity;
-      this.#capacity = NODE_BYTES;
-      this.#usedBytes = 0;
+    this.#usedBytes ||= HEADER;
+    if (this.#usedBytes + bytes > NODE_BYTES) {
+      this.#closedBytes += NODE_BYTES;
+      this.#usedBytes = HEADER;
     }
     this.#usedBytes += bytes;
-    const need = HEADER + this.#usedBytes;
-    if (need > this.#capacity)
-      this.#capacity = blockBytes(Math.min(NODE_BYTES, need + (need >> 2)));
   }
 
   addStreamPart(part: ByteRange): void {
@@ -77,9 +73,15 @@ export class ChainSize {
     const length = part.end - part.start;
     if (kind === PART.entry) this.#addStreamEntry(part);
     else if (kind === PART.pending) this.#addPending(part);
-    else if (kind === PART.ids) this.#closedBytes += STREAM_BYTES.root;
+    else if (kind === PART.ids) this.#addRoot(part);
     else if (kind === PART.consumer) this.#closedBytes += STREAM_BYTES.consumer + length;
     else this.#closedBytes += STREAM_BYTES.group + length;
+  }
+
+  #addRoot({ view, start }: ByteRange): void {
+    const deletedIdAt = start + 1 + ID_BYTES;
+    this.hasGaps = halfAt(view, deletedIdAt) + halfAt(view, deletedIdAt + ID_BYTES / 2) > 0;
+    this.#closedBytes += STREAM_BYTES.root;
   }
 
   #addPending({ bytes, start, end }: ByteRange): void {
@@ -104,7 +106,7 @@ export class ChainSize {
       this.#entries % FULL_NODE.entries === 0 ||
       this.#listpackBytes + content.rawBytes >= FULL_NODE.bytes
     ) {
-      this.#openStreamNode(end - contentAt);
+      this.#openStreamNode();
       this.#firstMs = ms;
       this.#firstSequence = sequence;
     }
@@ -119,14 +121,9 @@ export class ChainSize {
     this.#entries++;
     this.#listpackBytes += content.listpackBytes(sharesNames, msAbove, sequenceAbove);
     this.#usedBytes += lebBytes(entryBytes) + entryBytes;
-    const need = this.#usedBytes;
-    if (need <= this.#capacity) return;
-    const fullBytes = Math.max(need, NODE_HEADER + FULL_NODE.bytes);
-    this.#capacity = blockBytes(Math.min(fullBytes, need + (need >> 1)));
   }
 
-  /** The previous node shrinks to its content, and the new one starts with that size. */
-  #openStreamNode(contentBytes: number): void {
+  #openStreamNode(): void {
     const previousBytes = this.#usedBytes;
     const { namesBytes, listpackHeadBytes } = this.#content;
     if (previousBytes > 0) this.#closedBytes += blockBytes(previousBytes) + STREAM_BYTES.nodeIndex;
@@ -138,7 +135,5 @@ export class ChainSize {
     this.#usedBytes = NODE_HEADER + namesBytes;
     this.#listpackBytes = listpackHeadBytes;
     this.#entries = 0;
-    const need = NODE_HEADER + STREAM_BYTES.entryHead + contentBytes;
-    this.#capacity = blockBytes(Math.max(need, Math.min(previousBytes, MAX_INHERITED_BYTES)));
   }
 }

@@ -40,7 +40,8 @@ export const ESTIMATE_MARGIN = 1.1;
 /** Any root other than 0. */
 const STAGED_LIST = 1;
 const EXPIRY_BYTES = 12;
-const FIRST_SCORES_BYTES = 32;
+/** The arena rounds a block up by at most this part. */
+const SIZE_CLASS_STEP = 1 / 8;
 const TREE_NODE_BYTES = 1024;
 /** A hash, set or sorted set within these limits is packed into one block. */
 const PACKED = { elements: 64, length: 255, bytes: 4096, headerBytes: 8 };
@@ -52,6 +53,11 @@ const OVERHEAD = {
   tableScore: 16,
   scoreTree: 16,
 };
+
+/** Databases 1 to 15 count as slot 0, because their shard owns all slots. */
+function slotOf(table: number): number {
+  return table < SLOT_COUNT ? table : 0;
+}
 
 function lengthOf({ start, end }: ByteRange): number {
   return end - start;
@@ -90,6 +96,8 @@ export class MemoryEstimate {
   readonly #capturePrefixes: readonly Uint8Array[];
   /** The bytes that the keys of each change capture take in each slot. */
   readonly captureBytes: readonly Float64Array[];
+  /** The most by which the loaded data of each slot can exceed its size in the source member. */
+  readonly growthBytes = new Float64Array(SLOT_COUNT);
 
   /** @param captures the names of the captures for {@link captureBytes} */
   constructor(captures: readonly string[] = []) {
@@ -169,12 +177,11 @@ export class MemoryEstimate {
     };
   }
 
-  /** Databases 1 to 15 count as slot 0, because their shard owns all slots. */
   bySlot(): SlotMemory {
     const loaded = new Float64Array(SLOT_COUNT);
     const resident = new Float64Array(SLOT_COUNT);
     for (let table = 0; table < TABLE_COUNT; table++) {
-      const slot = table < SLOT_COUNT ? table : 0;
+      const slot = slotOf(table);
       const indexBytes = estimateTableBytes(this.#keys[table]);
       loaded[slot] += this.#loadedBytes[table] + indexBytes;
       resident[slot] += this.#residentBytes[table] + indexBytes;
@@ -196,6 +203,7 @@ export class MemoryEstimate {
     const { table, expiryBytes, loadedBytes } = value;
     this.#keys[table]++;
     if (value.capture >= 0) this.captureBytes[value.capture][table] += loadedBytes;
+    else if (value.chain.hasGaps) this.growthBytes[slotOf(table)] += loadedBytes * SIZE_CLASS_STEP;
     this.#loadedBytes[table] += loadedBytes + expiryBytes;
     this.#residentBytes[table] += (value.maySpill ? value.stubBytes : loadedBytes) + expiryBytes;
   }
@@ -214,8 +222,6 @@ class ValueSize {
   #size = 0;
   /** The size of a hash, set or sorted set in both forms. */
   #packedBytes = 0;
-  /** A packed sorted set grows by an eighth more than it needs. */
-  #scoresCapacity = 0;
   #entryBytes = 0;
   #entries = 0;
   #longest = 0;
@@ -228,7 +234,7 @@ class ValueSize {
     this.expiryBytes = expiresAtMs !== 0 || this.#hasFieldExpiry ? EXPIRY_BYTES : 0;
     this.#keyBytes = HEADER_BYTES + lengthOf(key);
     this.#size = size;
-    this.#packedBytes = this.#entryBytes = this.#entries = this.#longest = this.#scoresCapacity = 0;
+    this.#packedBytes = this.#entryBytes = this.#entries = this.#longest = 0;
     this.chain.reset();
   }
 
@@ -239,9 +245,6 @@ class ValueSize {
   addScored(member: number): void {
     this.#addEntry(member, 0, OVERHEAD.packedScore, OVERHEAD.tableScore);
     this.#entryBytes += this.#entries === 1 ? TREE_NODE_BYTES : OVERHEAD.scoreTree;
-    const need = PACKED.headerBytes + this.#packedBytes;
-    this.#scoresCapacity ||= FIRST_SCORES_BYTES;
-    if (need > this.#scoresCapacity) this.#scoresCapacity = blockBytes(need + (need >> 3));
   }
 
   get loadedBytes(): number {
@@ -277,7 +280,7 @@ class ValueSize {
       return blockBytes(SINGLE_HEADER_BYTES + this.#longest);
     const bytes = PACKED.headerBytes + this.#packedBytes;
     if (bytes <= PACKED.bytes && this.#entries <= PACKED.elements && this.#longest <= PACKED.length)
-      return this.#scoresCapacity || blockBytes(bytes);
+      return blockBytes(bytes);
     return this.#entryBytes + estimateTableBytes(this.#entries);
   }
 }

@@ -89,7 +89,7 @@ test.each([
       for (const excess of isMeasured ? [MIB / 2, 3 * MIB] : [-15 * MIB, 0])
         expect(() => restore(excess, policy)).toThrow('could evict restored keys');
       for (const kibibytes of isMeasured ? [1, 256] : [])
-        expect(restore(kibibytes << 10, policy).join()).toContain(`by about ${kibibytes} KiB`);
+        expect(restore(kibibytes << 10, policy).join()).toContain(`by up to ${kibibytes} KiB`);
     }
     expect(restore(kind === 'rdb' ? 0 : 3 * MIB, 'noeviction')).toEqual([]);
   }

@@ -60,8 +60,7 @@ export function recordCounter(
   content: Content,
 ): RecordCounter | null {
   const { maxResidentBytes, reservations = [], evicts = false } = limits;
-  const needsShares = evicts && shards.some(({ slots }) => content.isApportioned(slots));
-  if ((!maxResidentBytes && reservations.length === 0 && !needsShares) || content.kind === 'rdb')
+  if ((!maxResidentBytes && reservations.length === 0 && !evicts) || content.kind === 'rdb')
     return null;
   const estimate = new MemoryEstimate(reservations.map(({ name }) => name));
   let uncheckedBytes = 0;
@@ -83,7 +82,10 @@ export function recordCounter(
     return shards.flatMap(({ name, slots }) => {
       const eventBytes = estimate.captureBytes.map((bytes) => sumOfSlots(bytes, slots));
       const isEstimated = content.isApportioned(slots);
-      const dataBytes = isEstimated ? scale * sumOfSlots(loaded, slots) : content.memoryFor(slots);
+      const sourceBytes = isEstimated
+        ? scale * sumOfSlots(loaded, slots)
+        : content.memoryFor(slots);
+      const dataBytes = sourceBytes + (evicts ? sumOfSlots(estimate.growthBytes, slots) : 0);
       const reservedBytes = unusedReservations(limits, eventBytes);
       return checkRoom(name, { dataBytes, reservedBytes, isEstimated }, limits);
     });
@@ -127,7 +129,7 @@ function checkRoom(
   if (!lacksRoom && !isEstimated && evictedBytes <= LAST_WRITE_BYTES) {
     const size = `${Math.ceil(evictedBytes / 1024)} KiB`;
     return [
-      `the keys that maxmemory-policy evicts from shard ${shard}, which exceeds maxmemory by about ${size}`,
+      `the keys that maxmemory-policy evicts from shard ${shard}, which exceeds maxmemory by up to ${size}`,
     ];
   }
   const remedies = [

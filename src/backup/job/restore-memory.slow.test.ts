@@ -122,3 +122,47 @@ test.each<[string, (keys: Driver) => void]>([
   expect(Math.abs(sumOfSlots(resident, [[0, 16_383]]) / keyspace.hotBytes - 1)).toBeLessThan(0.2);
   expect(Math.abs(sumOfSlots(loaded, [[0, 16_383]]) / keyspace.memoryBytes - 1)).toBeLessThan(0.2);
 });
+
+/** The commands that add and remove an element. */
+const HISTORIES: Record<string, (value: string, at: number, dice: number) => string[]> = {
+  hashes: (value, at) => [`HSET K ${at} ${value}`, `HDEL K ${at - 2}`],
+  sets: (value) => [`SADD K ${value}`, 'SPOP K'],
+  'sorted sets with random scores': (value, _, dice) => [`ZADD K ${dice} ${value}`, 'ZPOPMIN K'],
+  'sorted sets with rising scores': (value, at) => [`ZADD K ${at} ${value}`, 'ZPOPMIN K'],
+  'sorted sets with falling scores': (value, at) => [`ZADD K -${at} ${value}`, 'ZPOPMAX K'],
+  queues: (value) => [`LPUSH K ${value}`, 'RPOP K'],
+  deques: (value, _, dice) => [`${'LR'[dice % 2]}PUSH K ${value}`, 'LPOP K'],
+  streams: (value, at) => [`XADD K ${at + 1} f ${value}`, `XTRIM K MINID ${at >> 2}`],
+  'streams with gaps': (value, at) => [`XADD K ${at + 1} f ${value}`, `XDEL K ${at}`],
+};
+
+test.each(Object.keys(HISTORIES))(
+  `a load adds no unexpected memory to %s (SEED=${SEED})`,
+  (name) => {
+    const random = new Prng(SEED);
+    const upTo = (max: number) => Math.floor(max ** (random.below(1000) / 1000));
+    for (let round = 0; round < scaled(6, 60); round++) {
+      const [elements, length, spread] = [upTo(1000), upTo(2000), upTo(200)];
+      const removals = random.below(2) / 4;
+      const host = new TestHost();
+      const client = host.connect();
+      for (let at = 0; at < elements; at++) {
+        const value = String(at).padStart(length + random.below(spread), 'x');
+        const [add, remove] = HISTORIES[name](value, at, random.below(1e6));
+        if (random.chance(removals)) client.send(...remove.split(' '));
+        expect(client.send(...add.split(' '))).not.toMatch(/^-/);
+      }
+      const { keyspace } = new Driver('replica');
+      const file = fileOf(host.keyspace, { ...HEAD, formatLevel: 3 });
+      new SnapshotReader(keyspace).push(file);
+      const estimate = new MemoryEstimate();
+      new SnapshotReader(null, estimate.snapshotVisitor()).push(file);
+      const growthBytes = sumOfSlots(estimate.growthBytes, [[0, 16_383]]);
+      expect(name === 'streams with gaps' ? 0 : growthBytes).toBe(0);
+      const shape = JSON.stringify({ elements, length, spread, removals });
+      expect
+        .soft(keyspace.memoryBytes - growthBytes, shape)
+        .toBeLessThanOrEqual(host.keyspace.memoryBytes);
+    }
+  },
+);

@@ -262,6 +262,19 @@ export class List {
     return removed;
   }
 
+  /** Releases the spare capacity of the last block. Returns the root. */
+  shrinkToFit(root: number): number {
+    const blocks = this.#blocks;
+    const last = this.isPacked(root) ? root : blocks.word(root, 3);
+    const need = HEADER + blocks.used(last);
+    if (this.#arena.fits(last, need)) return root;
+    const moved = blocks.moveTo(last, need, false);
+    if (last === root) return moved;
+    this.#chain.root = root;
+    this.#chain.relink(moved);
+    return root;
+  }
+
   /** Returns the root of a deep copy. */
   copy(root: number): number {
     const blocks = this.#blocks;

@@ -208,6 +208,11 @@ export class PackedScores {
     return this.#moveTo(root, need + (need >> 3));
   }
 
+  shrinkToFit(root: number): number {
+    const need = HEADER + this.#used(root);
+    return this.#arena.fits(root, need) ? root : this.#moveTo(root, need);
+  }
+
   /** Moves the block to a new address. */
   relocate(root: number): number {
     return this.#moveTo(root, this.#capacity(root));

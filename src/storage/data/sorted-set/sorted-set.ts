@@ -85,6 +85,11 @@ export class SortedSet {
     return this.root;
   }
 
+  /** Releases the spare capacity of a packed sorted set. Returns the root. */
+  shrinkToFit(root: number): number {
+    return this.isPacked(root) ? this.#packed.shrinkToFit(root) : root;
+  }
+
   /** Selects the sorted set for subsequent reads. */
   open(root: number): void {
     this.#open = root;

@@ -178,6 +178,13 @@ export class StreamEntries {
     return this.#putAt(node, at, id, bytes, start, end);
   }
 
+  /** Releases the spare capacity of the last node. */
+  shrinkToFit(anchor: number): void {
+    this.open(anchor);
+    const last = this.#chain.last(anchor);
+    if (last !== 0) this.#close(last);
+  }
+
   /** Removes the current entry. */
   remove(): void {
     const chain = this.#chain;
@@ -558,7 +565,7 @@ export class StreamEntries {
     return chain.word(node, LISTPACK_BYTES) + this.#content.rawBytes >= maxBytes;
   }
 
-  /** Releases the spare capacity of a node that will get no more appends. */
+  /** Releases the spare capacity of a node. */
   #close(node: number): void {
     const used = this.#chain.word(node, END);
     if (this.#arena.fits(node, used)) return;

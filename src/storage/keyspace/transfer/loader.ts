@@ -131,6 +131,7 @@ export class Loader implements RecordPartVisitor {
   }
 
   end(): void {
+    this.#open.shrinkToFit();
     this.#open.close(this.#record);
     this.#builder = null;
     if (this.#isWhole) this.#store.tier?.relieveLoader();

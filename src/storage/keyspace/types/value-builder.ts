@@ -29,6 +29,12 @@ export abstract class ValueBuilder {
     this.added = 0;
   }
 
+  /**
+   * Releases the spare capacity of the collection. That capacity depends on the order of the additions, so
+   * loaded data could otherwise need more memory than its source. May throw ArenaFullError.
+   */
+  shrinkToFit(): void {}
+
   /** Updates the collection's record, which is in the index, for the elements added since {@link open}. */
   close(record: number): void {
     this.store.records.setRootOf(record, this.root);

@@ -13,6 +13,10 @@ export class ListBuilder extends ValueBuilder {
     this.#listpackBytes = 0;
   }
 
+  override shrinkToFit(): void {
+    this.root = this.store.values.list.shrinkToFit(this.root);
+  }
+
   override close(record: number): void {
     super.close(record);
     const { records } = this.store;

@@ -4,6 +4,10 @@ import { ENCODING_LARGE } from '#storage/keyspace/record.ts';
 import { ValueBuilder } from '#storage/keyspace/types/value-builder.ts';
 
 export class SortedSetBuilder extends ValueBuilder {
+  override shrinkToFit(): void {
+    this.root = this.store.values.sortedSet.shrinkToFit(this.root);
+  }
+
   override addScored(score: number, { bytes, start, end }: ByteRange): boolean {
     const { values, limits } = this.store;
     const { sortedSet } = values;

@@ -4,6 +4,10 @@ import { readPart } from '#storage/data/stream/parts.ts';
 import { ValueBuilder } from '#storage/keyspace/types/value-builder.ts';
 
 export class StreamBuilder extends ValueBuilder {
+  override shrinkToFit(): void {
+    this.store.values.stream.entries.shrinkToFit(this.root);
+  }
+
   override addPart(part: ByteRange): boolean {
     const { stream } = this.store.values;
     stream.open(this.root);
