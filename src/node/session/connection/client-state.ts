@@ -29,6 +29,7 @@ export interface ClientStateHost
   extends Pick<
     ShardState,
     | 'aclLog'
+    | 'clientMemory'
     | 'clock'
     | 'keyspace'
     | 'limits'
