@@ -15,6 +15,7 @@ import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { copyBytes, viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
+import { ArenaFullError } from '#storage/data/arena.ts';
 import { clientNameStart, tableOf } from '#storage/keyspace/databases.ts';
 import {
   type CollectionType,
@@ -131,7 +132,12 @@ export class Loader implements RecordPartVisitor {
   }
 
   end(): void {
-    this.#open.shrinkToFit();
+    try {
+      this.#open.shrinkToFit();
+    } catch (error) {
+      // The collection keeps its larger block.
+      if (!(error instanceof ArenaFullError)) throw error;
+    }
     this.#open.close(this.#record);
     this.#builder = null;
     if (this.#isWhole) this.#store.tier?.relieveLoader();
