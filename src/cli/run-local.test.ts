@@ -280,6 +280,7 @@ test('status names a lost majority although its only survivor cannot start', asy
 test('an unwritable problem file blocks no change, and status reports it', async () => {
   save(cluster('shop'));
   expect(await local('--once').ended).toBe(0);
+  rmSync(join(folder, '.data', 'shop', 'problems.json'), { force: true });
   mkdirSync(join(folder, '.data', 'shop', 'problems.json'));
   const run = local();
   await run.until('Running until Ctrl-C');
