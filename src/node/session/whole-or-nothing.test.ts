@@ -8,7 +8,6 @@ import { TestHost } from './testing/host.ts';
 
 const COMMANDS = new CommandIndex(admittedCommands(false, '8.0'));
 const LIMIT_BYTES = 50_000;
-const HAS_LUA = new TestHost().serving.lua.program !== null;
 
 const DATA = [
   'JSON.SET json $ ["LARGE"]',
@@ -116,7 +115,7 @@ describe.each(EXCEEDING)(`%s (SEED=${SEED})`, (line) => {
     expectRefused(transactionOf([...writes(), line, ...writes()]));
   });
 
-  test.skipIf(!HAS_LUA)('changes nothing in or beside a script', () => {
+  test('changes nothing in or beside a script', () => {
     expectRefused([scriptOf(['INCR watched', ...writes(), line, ...writes()])]);
     expectRefused(transactionOf([scriptOf(writes()), line]));
     expectRefused(transactionOf([...writes(), scriptOf([line]), ...writes()]));
@@ -127,7 +126,7 @@ test('an aborted transaction restores the databases and the selected one', () =>
   expectRefused(transactionOf(['SWAPDB 0 1', 'FLUSHDB', 'SELECT 1', 'GET string']));
 });
 
-test.skipIf(!HAS_LUA).each([
+test.each([
   ['the connection', "return(string.rep('v',1e5))"],
   [
     'the interpreter',
