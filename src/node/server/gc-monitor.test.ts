@@ -12,6 +12,7 @@ function run(
   containerMib: number,
   residentMibAt: MibAt,
   connectionMibAt: MibAt = () => 0,
+  isStarvedAt = (_nowMs: number) => false,
 ): { collections: number[]; trims: number[] } {
   let nowMs = 0;
   vi.spyOn(process, 'constrainedMemory').mockReturnValue(containerMib * MIB);
@@ -24,7 +25,7 @@ function run(
     () => residentMibAt(nowMs) * MIB,
   );
   for (nowMs = 1000; nowMs <= 60_000; nowMs += 100)
-    watch.check(nowMs, connectionMibAt(nowMs) * MIB);
+    watch.check(nowMs, connectionMibAt(nowMs) * MIB, isStarvedAt(nowMs));
   return { collections, trims };
 }
 
@@ -59,4 +60,18 @@ test('closing many connections causes a collection and a trim, but only near the
 test('short-lived connections cause at most one collection a second', () => {
   const churn: MibAt = (nowMs) => (nowMs % 200 === 0 ? 0 : 10);
   expect(run(0, () => 1000, churn).collections.slice(0, 4)).toEqual([1, 2, 3, 4]);
+});
+
+test('a request that waits for memory causes collections and trims at any resident size', () => {
+  const isWaiting = (seconds: number) => seconds >= 40 && seconds < 45;
+  for (let residentMib = 600; residentMib <= 1024; residentMib += 8) {
+    const { collections, trims } = run(
+      1024,
+      () => residentMib,
+      undefined,
+      (nowMs) => isWaiting(nowMs / 1000),
+    );
+    expect(collections.filter(isWaiting), `${residentMib} MiB`).toEqual([40, 41, 42, 43, 44]);
+    expect(trims.filter(isWaiting)).toHaveLength(10);
+  }
 });

@@ -7,7 +7,7 @@
  * - Resident memory has grown since the last collection.
  * - Many connections have closed. Their buffers become garbage without any growth, and V8 may never collect them on an
  *   idle member.
- * - Little memory is free. These collections repeat at growing intervals.
+ * - Little memory is free. These collections repeat at growing intervals, or every second if a request waits for memory.
  *
  * In the last two cases, the member then returns the free pages of the C heap to the kernel. Otherwise it keeps those
  * pages, because a member under load needs them again at once. V8 also keeps the pages that its heap has once used,
@@ -93,8 +93,9 @@ export class GcMonitor {
    * Call it often.
    *
    * @param connectionBytes the fixed costs of the open client connections.
+   * @param isStarved a request needs more memory than is free.
    */
-  check(nowMs: number, connectionBytes: number): void {
+  check(nowMs: number, connectionBytes: number, isStarved: boolean): void {
     if (nowMs - this.#checkedAtMs < CHECK_EVERY_MS) return;
     this.#checkedAtMs = nowMs;
     if (this.#trimsAgain) this.#trim();
@@ -108,12 +109,13 @@ export class GcMonitor {
     this.#measuredAtBytes = Math.min(this.#measuredAtBytes, residentBytes);
     this.#lowestBytes = Math.min(this.#lowestBytes, residentBytes);
     this.#maxConnectionBytes = Math.max(this.#maxConnectionBytes, connectionBytes);
-    if (residentBytes < this.#thresholdBytes) return;
+    if (residentBytes < this.#thresholdBytes && !isStarved) return;
     const spareBytes = (this.freeBytes - RESERVE_BYTES) / 2;
     const growthBytes = Math.max(MIN_GROWTH_BYTES, Math.min(GROWTH_BYTES, spareBytes));
     const hasGrown = residentBytes >= this.#lowestBytes + growthBytes;
-    const isScarce = this.freeBytes < this.#containerBytes * SCARCE_FRACTION;
+    const isScarce = isStarved || this.freeBytes < this.#containerBytes * SCARCE_FRACTION;
     const elapsedMs = nowMs - this.#collectedAtMs;
+    if (isStarved) this.#repeatAfterMs = FIRST_REPEAT_MS;
     const isRepeatDue = isScarce && elapsedMs >= this.#repeatAfterMs;
     const haveClosed =
       connectionBytes <= this.#maxConnectionBytes - CLOSED_BYTES &&

@@ -432,7 +432,8 @@ export class Node implements AdminNode {
         this.#sentinel?.tick();
         const { clientMemory } = host;
         clientMemory.measureFreeBytes ??= () => {
-          garbage.check(clock.monotonicMs(), clientMemory.fixedBytes);
+          const { fixedBytes, requests } = clientMemory;
+          garbage.check(clock.monotonicMs(), fixedBytes, requests.isStarved);
           return garbage.freeBytes;
         };
         clientMemory.freeBytes = clientMemory.measureFreeBytes();

@@ -34,8 +34,13 @@ export class RequestQueue {
     this.#memory = memory;
   }
 
+  /** The current request waits for the process to free memory. */
+  get isStarved(): boolean {
+    return this.#starvedBytes > 0;
+  }
+
   get waitingCount(): number {
-    return this.#queued.size + (this.#starvedBytes > 0 ? 1 : 0);
+    return this.#queued.size + (this.isStarved ? 1 : 0);
   }
 
   get mayResume(): boolean {
@@ -61,7 +66,7 @@ export class RequestQueue {
     if (hasTurn) this.#starvedBytes = fits || isRefused ? 0 : bytes;
     else this.#queued.add(share);
     // The account may have paused the socket before this input arrived, and leaves it to this queue from now on.
-    share.user.input?.setAwaitsMemory(!hasTurn || this.#starvedBytes > 0);
+    share.user.input?.setAwaitsMemory(!hasTurn || this.isStarved);
     return !isRefused;
   }
 
