@@ -285,7 +285,7 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
         'The location of the temporary backup that is replayed from an archive. Unset once that backup is removed.',
     },
     leftOut: list(
-      'Data that the cluster does not keep, such as the data of Redis modules or the keys that a full cache evicts.',
+      'Data that the cluster does not keep, such as the data of Redis modules.',
       text('A kind of skipped data.', reference),
       20,
     ),

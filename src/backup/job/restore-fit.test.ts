@@ -68,7 +68,7 @@ test.each([
   ['backup', false],
   ['backup', true],
   ['rdb', false],
-])('a restore (%s, apportioned: %s) never evicts keys silently', (kind, isApportioned) => {
+])('a restore (%s, apportioned: %s) never evicts keys', (kind, isApportioned) => {
   const { file } = backupWith(0);
   const isMeasured = kind === 'backup' && !isApportioned;
   for (const reserved of [0, 16 * MIB]) {
@@ -78,20 +78,18 @@ test.each([
         'maxmemory-policy': policy,
       });
       const content = contentOf(kind, 192 * MIB - reserved + excess, isApportioned);
-      const evicted = refuseUnfit({ ...limits, clusterMode: true }, SHARDS, content);
+      refuseUnfit({ ...limits, clusterMode: true }, SHARDS, content);
       const counter = recordCounter(limits, SHARDS, content);
       new SnapshotReader(null, counter?.visitor).push(file);
-      return counter?.finish() ?? evicted;
+      counter?.finish();
     };
     for (const policy of ['allkeys-lru', 'volatile-ttl']) {
-      for (const excess of isMeasured ? [-MIB, 0] : [-18 * MIB])
-        expect(restore(excess, policy)).toEqual([]);
-      for (const excess of isMeasured ? [MIB / 2, 3 * MIB] : [-15 * MIB, 0])
+      for (const excess of isMeasured ? [-MIB, 0, 1, MIB / 4] : [-18 * MIB])
+        expect(() => restore(excess, policy)).not.toThrow();
+      for (const excess of isMeasured ? [MIB / 4 + 1, 3 * MIB] : [-15 * MIB, 0])
         expect(() => restore(excess, policy)).toThrow('could evict restored keys');
-      for (const kibibytes of isMeasured ? [1, 256] : [])
-        expect(restore(kibibytes << 10, policy).join()).toContain(`by up to ${kibibytes} KiB`);
     }
-    expect(restore(kind === 'rdb' ? 0 : 3 * MIB, 'noeviction')).toEqual([]);
+    expect(() => restore(kind === 'rdb' ? 0 : 3 * MIB, 'noeviction')).not.toThrow();
   }
 });
 

@@ -2,7 +2,7 @@
 import { ESTIMATE_MARGIN, MemoryEstimate, sumOfSlots } from '#backup/convert/memory-estimate.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import type { CheckTask, MemoryLimits, RestoreLimits } from '#protocol/backup/task.ts';
-import { loadableBytes } from '#protocol/config/budget.ts';
+import { LAST_WRITE_BYTES, loadableBytes } from '#protocol/config/budget.ts';
 import { fitsBackfill } from '#storage/keyspace/index-catalog.ts';
 import type { RecordPartVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
 import { BackupJobError } from './errors.ts';
@@ -12,19 +12,14 @@ import type { Content } from './restore-source.ts';
 const RESIDENT_CHECK_BYTES = 16 << 20;
 /** Covers the error of the estimates, so that the backup of a full shard fits a shard with the same captures. */
 const RESERVATION_TOLERANCE = 1.02;
-/** A full cache exceeds `maxmemory` by its last write, and its backup must fit a shard of the same size. */
-const LAST_WRITE_BYTES = 256 << 10;
 const ALL_SLOTS = [[0, SLOT_COUNT - 1]] as const;
 
-/**
- * Rejects a backup that cannot fit the new cluster, before any data is transferred. Returns descriptions of the data
- * that the shards will evict.
- */
+/** Rejects a backup that cannot fit the new cluster, before any data is transferred. */
 export function refuseUnfit(
   task: Pick<CheckTask, 'clusterMode'> & RestoreLimits,
   shards: CheckTask['shards'],
   content: Content,
-): string[] {
+): void {
   const { furtherKeys } = content;
   if (task.clusterMode && furtherKeys > 0) {
     const what = `${furtherKeys} keys are in databases 1 to 15, which require a cluster with clusterMode: false`;
@@ -33,21 +28,21 @@ export function refuseUnfit(
   const isEstimated = content.kind === 'rdb';
   // The events in a backup are unknown until `recordCounter` has read them.
   const reservedBytes = isEstimated ? unusedReservations(task, []) : 0;
-  return shards.flatMap(({ name, slots }) => {
+  for (const { name, slots } of shards) {
     const dataBytes = content.memoryFor(slots);
     checkFit(content, name, dataBytes, task);
     checkResident(content, name, content.residentFor(slots), task);
-    if (content.isApportioned(slots)) return [];
-    return checkRoom(name, { dataBytes, reservedBytes, isEstimated }, task);
-  });
+    if (!content.isApportioned(slots))
+      checkRoom(name, { dataBytes, reservedBytes, isEstimated }, task);
+  }
 }
 
 interface RecordCounter {
   readonly visitor: RecordPartVisitor;
   /** Checks the resident limit of each shard. */
   checkAfter(sourceBytes: number): void;
-  /** Also checks the reservations and eviction. Call it after the last record. Its result replaces that of `refuseUnfit`. */
-  finish(): string[];
+  /** Also checks the reservations and eviction. Call it after the last record. */
+  finish(): void;
 }
 
 /**
@@ -74,12 +69,12 @@ export function recordCounter(
       checkResident(content, name, bytes, limits);
     }
   };
-  const finish = (): string[] => {
+  const finish = (): void => {
     checkAfter(Infinity);
     // The manifest has the exact total, but its shares follow the size of the files, which overstates streams.
     const { loaded } = estimate.bySlot();
     const scale = content.memoryFor(ALL_SLOTS) / (sumOfSlots(loaded, ALL_SLOTS) || Infinity);
-    return shards.flatMap(({ name, slots }) => {
+    for (const { name, slots } of shards) {
       const eventBytes = estimate.captureBytes.map((bytes) => sumOfSlots(bytes, slots));
       const isEstimated = content.isApportioned(slots);
       const sourceBytes = isEstimated
@@ -87,8 +82,8 @@ export function recordCounter(
         : content.memoryFor(slots);
       const dataBytes = sourceBytes + (evicts ? sumOfSlots(estimate.growthBytes, slots) : 0);
       const reservedBytes = unusedReservations(limits, eventBytes);
-      return checkRoom(name, { dataBytes, reservedBytes, isEstimated }, limits);
-    });
+      checkRoom(name, { dataBytes, reservedBytes, isEstimated }, limits);
+    }
   };
   return { visitor: estimate.snapshotVisitor(), checkAfter, finish };
 }
@@ -111,27 +106,18 @@ interface ShardSize {
   readonly isEstimated: boolean;
 }
 
-/**
- * Refuses a shard that could evict restored keys, or has no room for the reservations of its change captures. The only
- * exception is the excess of a full cache, which the result describes.
- */
+/** Refuses a shard that could evict restored keys, or has no room for the reservations of its change captures. */
 function checkRoom(
   shard: string,
   { dataBytes, reservedBytes, isEstimated }: ShardSize,
   { maxmemoryBytes, maxResidentBytes, evicts }: RestoreLimits,
-): string[] {
+): void {
   const lacksRoom =
     reservedBytes > 0 && dataBytes + reservedBytes > maxmemoryBytes * RESERVATION_TOLERANCE;
   const hasMargin = evicts && isEstimated;
   const bytes = hasMargin ? dataBytes * ESTIMATE_MARGIN : dataBytes;
-  const evictedBytes = evicts ? bytes + reservedBytes - maxmemoryBytes : 0;
-  if (!lacksRoom && evictedBytes <= 0) return [];
-  if (!lacksRoom && !isEstimated && evictedBytes <= LAST_WRITE_BYTES) {
-    const size = `${Math.ceil(evictedBytes / 1024)} KiB`;
-    return [
-      `the keys that maxmemory-policy evicts from shard ${shard}, which exceeds maxmemory by up to ${size}`,
-    ];
-  }
+  const excessBytes = evicts ? bytes + reservedBytes - maxmemoryBytes : 0;
+  if (!lacksRoom && excessBytes <= (isEstimated ? 0 : LAST_WRITE_BYTES)) return;
   const remedies = [
     'more shards',
     maxResidentBytes ? 'a larger spec.dataTiering.capacity' : 'more memory',

@@ -24,7 +24,7 @@ import { SnapshotDelivery } from './snapshot-delivery.ts';
 /** Rejects if the source is damaged or unsupported, or if it does not fit the new cluster. */
 export async function checkRestore(task: CheckTask, store: Store, emit: Reporter): Promise<void> {
   const content = await openContent(store, task);
-  let evicted = refuseUnfit(task, task.shards, content);
+  refuseUnfit(task, task.shards, content);
   if (!isAtLeast(task.engineVersion, '7.3')) refuseLaterLibraries(content);
   const counter = task.isDryRun === true ? recordCounter(task, task.shards, content) : null;
   if (counter !== null) {
@@ -39,16 +39,16 @@ export async function checkRestore(task: CheckTask, store: Store, emit: Reporter
       () => Promise.resolve(),
       counter.visitor,
     );
-    evicted = counter.finish();
+    counter.finish();
   }
-  const leftOut = task.isDryRun === true ? [...content.leftOut, ...evicted] : [];
+  const leftOut = task.isDryRun === true ? content.leftOut : [];
   emit({ type: 'checked', ...(leftOut.length > 0 && { leftOut }) });
 }
 
 export async function restore(task: RestoreTask, store: Store, emit: Reporter): Promise<void> {
   const content = await openContent(store, task);
-  const { seeds, evicted } = await uploadContent(task, content, new Progress(emit));
-  emit({ type: 'restored', seeds, leftOut: [...content.leftOut, ...evicted] });
+  const seeds = await uploadContent(task, content, new Progress(emit));
+  emit({ type: 'restored', seeds, leftOut: content.leftOut });
 }
 
 /** Builds and uploads the initial snapshots. An error that `progress` throws cancels the upload. */
@@ -57,9 +57,9 @@ export async function uploadContent(
   content: Content,
   progress: Progress,
   headOf?: (shard: ShardAccess) => NewShard['head'],
-): Promise<{ seeds: InitialSnapshotResult[]; evicted: string[] }> {
+): Promise<InitialSnapshotResult[]> {
   const { cluster } = task;
-  let evicted = refuseUnfit(task, cluster.shards, content);
+  refuseUnfit(task, cluster.shards, content);
   const deliveries = cluster.shards.map((shard) => {
     return new SnapshotDelivery(shard, clientsOf(cluster, shard));
   });
@@ -89,12 +89,11 @@ export async function uploadContent(
       progress.done(bytes);
     };
     await content.streamInto(reshape, after, counter?.visitor);
-    evicted = counter?.finish() ?? evicted;
+    counter?.finish();
     const results = reshape.finish();
     await sendAll(true);
     await Promise.all(deliveries.map((delivery, i) => delivery.finish(results[i].digest)));
-    const seeds = results.map((result, i) => ({ shard: cluster.shards[i].name, ...result }));
-    return { seeds, evicted };
+    return results.map((result, i) => ({ shard: cluster.shards[i].name, ...result }));
   } finally {
     for (const delivery of deliveries) delivery.close();
   }

@@ -4,6 +4,7 @@
  */
 import type { Clock } from '#base/clock.ts';
 import type { ServerSettings } from '#engine/commands/server/settings.ts';
+import { LAST_WRITE_BYTES } from '#protocol/config/budget.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { type EvictionRules, isEvictionPolicy } from '#storage/keyspace/memory/eviction.ts';
 
@@ -21,13 +22,18 @@ export function evictionRules(settings: ServerSettings): EvictionRules {
   };
 }
 
+/** Returns the excess that stays until the first eviction, so that a restored full cache has all its keys. */
+export function toleratedExcessBytes({ eviction, statistics }: Keyspace): number {
+  return eviction.hasCandidates && statistics.evicted === 0 ? LAST_WRITE_BYTES : 0;
+}
+
 /**
  * Evicts keys while memory is above the limit, even if no command needs memory, for example after the limit was
  * lowered.
  */
 export function evictOver(keyspace: Keyspace, limitBytes: number, clock: Clock): void {
-  if (keyspace.eviction.isOff || keyspace.eviction.isDeferred || keyspace.memoryBytes <= limitBytes)
-    return;
+  if (keyspace.eviction.isOff || keyspace.eviction.isDeferred) return;
+  if (keyspace.memoryBytes <= limitBytes + toleratedExcessBytes(keyspace)) return;
   const endMs = clock.monotonicMs() + MAX_MS;
   while (keyspace.evictSlice(limitBytes, KEYS_IN_A_STEP)) {
     if (keyspace.memoryBytes <= limitBytes || clock.monotonicMs() >= endMs) return;

@@ -35,6 +35,9 @@ const REQUEST_MARGIN_BYTES = MIB;
 /** The tier file holds at most this multiple of `maxmemory`. The excess is garbage that waits for compaction. */
 export const TIER_FILE_RATIO = 1.5;
 
+/** A full cache exceeds `maxmemory` by its last write. A restore accepts this much of that, and the primary keeps it. */
+export const LAST_WRITE_BYTES = 256 << 10;
+
 export interface MemoryBudget {
   /** One argument or string. */
   readonly valueBytes: number;

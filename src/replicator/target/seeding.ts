@@ -34,12 +34,11 @@ export async function uploadCopy(
     );
   }
   if (!isAtLeast(config.engineVersion, '7.3')) refuseLaterLibraries(content);
-  const { seeds } = await uploadContent(config, content, progress, (shard) => ({
+  return await uploadContent(config, content, progress, (shard) => ({
     following: initialRecords(config.epoch, positions),
     formatLevel: Math.max(FOLLOWING_LEVEL, ...content.heads.map((head) => head.formatLevel)),
     ...(slots && { libraries: librariesFor(shard, content, slots) }),
   }));
-  return seeds;
 }
 
 /** A shard takes its libraries from the source shard that owns its lowest slot. */

@@ -3272,7 +3272,7 @@ spec:
                               maxLength: 253
                               pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
                     leftOut:
-                      description: Data that the cluster does not keep, such as the data of Redis modules or the keys that a full cache evicts.
+                      description: Data that the cluster does not keep, such as the data of Redis modules.
                       type: array
                       maxItems: 20
                       x-kubernetes-list-type: atomic

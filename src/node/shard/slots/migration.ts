@@ -1,4 +1,5 @@
 /** Connects slot migration (`#node/migration`) to this member's Raft core, keyspace, clients and gossip. */
+import { toleratedExcessBytes } from '#node/shard/eviction.ts';
 import type { SlotMap } from '#node/cluster/slot-map.ts';
 import { formatLevelOf } from '#engine/search/schema/parse.ts';
 import {
@@ -164,7 +165,8 @@ export class SlotMigration implements MigrationHost {
 
   get hasCapacity(): boolean {
     if (this.#member.gate.diskFull || this.keys.tier?.refusesLoads === true) return false;
-    return this.keys.isWithin(this.#member.host.node.memory.dataLimitBytes);
+    const { dataLimitBytes } = this.#member.host.node.memory;
+    return this.keys.isWithin(dataLimitBytes + toleratedExcessBytes(this.keys));
   }
 
   isConfirmedLeader(): boolean {
