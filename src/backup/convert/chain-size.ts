@@ -4,17 +4,23 @@ import { ByteReader } from '#base/bytes.ts';
 import { crc32c } from '#base/crc32c.ts';
 import { lebBytes } from '#base/leb.ts';
 import { blockBytes } from '#storage/data/arena.ts';
-import { entryBytesOf, HEADER, MAX_INLINE, NODE_BYTES } from '#storage/data/list/blocks.ts';
+import {
+  entryBytesOf,
+  HEADER,
+  LONG_HEADER,
+  MAX_INLINE,
+  NODE_BYTES,
+} from '#storage/data/list/blocks.ts';
+import { FULL_NODE } from '#storage/data/stream/entries.ts';
 import { EntryContent } from '#storage/data/stream/entry-content.ts';
 import { halfAt } from '#storage/data/stream/id.ts';
 import { NODE_HEADER } from '#storage/data/stream/id-chain.ts';
 import { ID_BYTES, PART } from '#storage/data/stream/parts.ts';
+import { ENTRY_BYTES, FIRST_ENTRIES, MAX_ENTRIES } from '#storage/data/stream/pending-entries.ts';
+import { ROOT_BYTES } from '#storage/data/stream/stream.ts';
 
-const LONG_ELEMENT_HEADER_BYTES = 4;
-/** The defaults of `stream-node-max-entries` and `stream-node-max-bytes`. */
-const FULL_NODE = { entries: 100, bytes: 4096 };
-const STREAM_BYTES = { root: 72, group: 96, consumer: 64, nodeIndex: 16 };
-const PENDING = { entryBytes: 32, firstEntries: 4, nodeEntries: 126 };
+const STREAM_BYTES = { root: ROOT_BYTES, group: 96, consumer: 64, nodeIndex: 16 };
+const PENDING = { entryBytes: ENTRY_BYTES, firstEntries: FIRST_ENTRIES, nodeEntries: MAX_ENTRIES };
 
 function pendingNodeBytes(entries: number): number {
   return blockBytes(NODE_HEADER + Math.min(entries, PENDING.nodeEntries) * PENDING.entryBytes);
@@ -59,7 +65,7 @@ export class ChainSize {
 
   addListElement(length: number): void {
     const bytes = entryBytesOf(length);
-    if (length > MAX_INLINE) this.#closedBytes += blockBytes(LONG_ELEMENT_HEADER_BYTES + length);
+    if (length > MAX_INLINE) this.#closedBytes += blockBytes(LONG_HEADER + length);
     this.#usedBytes ||= HEADER;
     if (this.#usedBytes + bytes > NODE_BYTES) {
       this.#closedBytes += NODE_BYTES;

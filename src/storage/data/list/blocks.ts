@@ -30,7 +30,7 @@ const MIDDLE = 254;
 const LONG = 255;
 const MIDDLE_OVERHEAD = 6;
 const LONG_ENTRY = 6;
-const LONG_HEADER = 4;
+export const LONG_HEADER = 4;
 
 const ONE_LONG = 1 << 12;
 const COUNT_MASK = 0xfff;

@@ -27,6 +27,8 @@ import { EntryContent } from './entry-content.ts';
 import { halfAt, StreamId } from './id.ts';
 import { COUNT, END, type IdChain, KEY_AT, NODE_HEADER, OWN, START } from './id-chain.ts';
 
+/** The defaults of `stream-node-max-entries` and `stream-node-max-bytes`. A snapshot always loads with these. */
+export const FULL_NODE = { entries: 100, bytes: 4096 };
 const ADDED_COUNT = OWN;
 const LAST_AT = OWN + 1;
 const MARKS = OWN + 2;
@@ -55,8 +57,8 @@ export class StreamEntries {
   readonly field = new ByteRange();
   readonly value = new ByteRange();
   /** The entry count and byte size at which a node is full; 0 disables the limit. */
-  nodeEntries = 100;
-  nodeBytes = 4096;
+  nodeEntries = FULL_NODE.entries;
+  nodeBytes = FULL_NODE.bytes;
 
   readonly #arena: Arena;
   readonly #chain: IdChain;

@@ -12,12 +12,12 @@ import type { Arena } from '#storage/data/arena.ts';
 import { HIGHEST, StreamId } from './id.ts';
 import { COUNT, END, type IdChain, NODE_HEADER, START } from './id-chain.ts';
 
-const ENTRY_BYTES = 32;
+export const ENTRY_BYTES = 32;
 const TIME = 16;
 const DELIVERIES = 24;
 const CONSUMER = 28;
-const FIRST_ENTRIES = 4;
-const MAX_ENTRIES = 126;
+export const FIRST_ENTRIES = 4;
+export const MAX_ENTRIES = 126;
 /** Two adjacent nodes are merged if they have at most this many entries in total. */
 const MERGED_ENTRIES = 84;
 const FEW_ENTRIES = 32;

@@ -21,7 +21,7 @@ const LAST_ID = 6;
 const MAX_DELETED_ID = 10;
 const ENTRIES_ADDED = 14;
 const LENGTH = 16;
-const ROOT_BYTES = 72;
+export const ROOT_BYTES = 72;
 
 /** A stream is small if its entries are in one node and total at most this size without shared names. */
 const MAX_SMALL_BYTES = 6 * 1024;
