@@ -1,6 +1,6 @@
 /** Estimates the memory of lists and streams by following how storage/data fills their nodes during a load. */
 import type { ByteRange } from '#base/byte-range.ts';
-import { ByteReader } from '#base/bytes.ts';
+import { ByteReader, TruncatedError } from '#base/bytes.ts';
 import { crc32c } from '#base/crc32c.ts';
 import { lebBytes } from '#base/leb.ts';
 import { blockBytes } from '#storage/data/arena.ts';
@@ -74,7 +74,18 @@ export class ChainSize {
     this.#usedBytes += bytes;
   }
 
-  addStreamPart(part: ByteRange): void {
+  /** Returns false if the part is truncated. */
+  addStreamPart(part: ByteRange): boolean {
+    try {
+      this.#addStreamPart(part);
+      return true;
+    } catch (error) {
+      if (error instanceof TruncatedError) return false;
+      throw error;
+    }
+  }
+
+  #addStreamPart(part: ByteRange): void {
     const kind = part.bytes[part.start];
     const length = part.end - part.start;
     if (kind === PART.entry) this.#addStreamEntry(part);
@@ -84,8 +95,8 @@ export class ChainSize {
     else this.#closedBytes += STREAM_BYTES.group + length;
   }
 
-  #addRoot({ view, start }: ByteRange): void {
-    const deletedIdAt = start + 1 + ID_BYTES;
+  #addRoot({ bytes, view, start, end }: ByteRange): void {
+    const deletedIdAt = new ByteReader(bytes, start + 1, end).skip(2 * ID_BYTES) + ID_BYTES;
     this.hasGaps = halfAt(view, deletedIdAt) + halfAt(view, deletedIdAt + ID_BYTES / 2) > 0;
     this.#closedBytes += STREAM_BYTES.root;
   }
@@ -103,7 +114,10 @@ export class ChainSize {
 
   #addStreamEntry({ bytes, view, start, end }: ByteRange): void {
     const content = this.#content;
-    const contentAt = start + 1 + ID_BYTES;
+    // `EntryContent` checks no bounds.
+    const reader = new ByteReader(bytes, start + 1, end);
+    const contentAt = reader.skip(ID_BYTES) + ID_BYTES;
+    for (let left = reader.leb128() * 2; left > 0; left--) reader.skipShortBlock();
     const ms = halfAt(view, start + 1);
     const sequence = halfAt(view, start + 1 + ID_BYTES / 2);
     content.set(bytes, contentAt);

@@ -133,10 +133,7 @@ export class MemoryEstimate {
         this.#value.addScored(lengthOf(member));
         return next.addScored(score, member);
       },
-      addPart: (part) => {
-        this.#value.chain.addStreamPart(part);
-        return next.addPart(part);
-      },
+      addPart: (part) => this.#value.chain.addStreamPart(part) && next.addPart(part),
       addElement: (element) => {
         this.#value.chain.addListElement(lengthOf(element));
         next.addElement(element);
