@@ -14,6 +14,7 @@ import type { Archiving } from '#local/backups/archiving.ts';
 import { archiveLocationOf } from '#local/backups/location.ts';
 import type { ClusterDefinition } from '#local/definition.ts';
 import { type ClusterFiles, writeFile } from '#local/files.ts';
+import { restoreLimits } from '#protocol/backup/fit.ts';
 import { memoryLimits } from '#local/member-arguments.ts';
 import { readRecords } from '#local/records.ts';
 import type { ClusterState } from '#local/state.ts';
@@ -271,7 +272,7 @@ export class Following {
         },
         clusterMode: spec.clusterMode,
         engineVersion: spec.engineVersion,
-        ...memoryLimits(definition),
+        ...restoreLimits(memoryLimits(definition), definition.captures),
       });
     }
   }

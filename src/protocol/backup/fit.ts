@@ -21,7 +21,7 @@ export function limitFields({ maxmemoryBytes, maxResidentBytes }: MemoryLimits):
 export function restoreLimits(
   limits: MemoryLimits,
   captures: readonly CaptureDefinition[],
-  { 'maxmemory-policy': policy = 'noeviction' }: Readonly<Record<string, string | undefined>>,
+  { 'maxmemory-policy': policy = 'noeviction' }: Readonly<Record<string, string | undefined>> = {},
 ): RestoreLimits {
   const reservations = captures.map(({ name, maxBytes }) => ({ name, maxBytes }));
   return {

@@ -2,7 +2,7 @@
  * Defines the configuration that the operator or local mode gives the replicator. The replicator reads it from a JSON
  * file, and reads it again when it changes.
  */
-import type { Access, ClusterAccess, StoreLocation, MemoryLimits } from '#protocol/backup/task.ts';
+import type { Access, ClusterAccess, StoreLocation, RestoreLimits } from '#protocol/backup/task.ts';
 
 /**
  * Requests that change the source carry a bearer token: the SHA-256 digest, in hexadecimal, of this prefix followed by
@@ -52,7 +52,7 @@ export interface ArchiveSourceConfig extends Access {
  */
 export type Stage = 'check' | 'seed' | 'demote' | 'follow';
 
-export interface ReplicatorConfig extends MemoryLimits {
+export interface ReplicatorConfig extends RestoreLimits {
   readonly stage: Stage;
   /** Numbers the periods in which the cluster follows, from 1. A shard refuses an epoch after its promotion. */
   readonly epoch: number;

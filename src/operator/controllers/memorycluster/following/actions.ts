@@ -1,5 +1,5 @@
 /** Runs the state machine of a following cluster on the observed state, and converts its plan to actions. Pure. */
-import { limitFields } from '#protocol/backup/fit.ts';
+import { restoreLimits } from '#protocol/backup/fit.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { METRICS_PORT } from '#api/names.ts';
 import { parseSlotRange } from '#base/slot.ts';
@@ -75,7 +75,7 @@ export function followActions(
     cluster: clusterAccess({ ...context, clusterId }, shards),
     clusterMode,
     engineVersion,
-    ...limitFields(memory),
+    ...restoreLimits(memory, view.intent.captures),
     listen: { host: '::', port: METRICS_PORT },
   };
   return [{ type: 'apply-replicator', config, ...companionSettings(view) }];

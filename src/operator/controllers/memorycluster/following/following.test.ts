@@ -53,6 +53,15 @@ describe('a new cluster', () => {
 
   const forms = ({ actions }: Plan): boolean => actions.some(({ type }) => type === 'create');
 
+  test('needs room for the reservations of its change captures in the initial copy', () => {
+    const changeCaptures = [{ name: 'orders', groups: ['billing'], maxBytes: '16Mi' }];
+    const bare = { ...created(), certificates: running().certificates };
+    const { actions } = planned(bare, { phase: 'checked' }, { ...REDIS_SPEC, changeCaptures });
+    expect(actions.find(({ type }) => type === 'apply-replicator')).toMatchObject({
+      config: { reservations: [{ name: 'orders', maxBytes: 16 << 20 }] },
+    });
+  });
+
   test('gets members only after the preflight check has passed', () => {
     const bare = { ...created(), certificates: running().certificates };
     const failed = planned(bare, {
