@@ -14,6 +14,7 @@ import { diskOf } from './truth.ts';
 import { World } from './world.ts';
 
 const IDLE_MS = 80_000;
+const LONGEST_RETRY_MS = 300_000;
 /** Longer than the operator's longest retry delay and a CA rotation's overlap. */
 const PATIENCE_MS = 900_000;
 
@@ -44,6 +45,8 @@ export async function runSeed(seed: number, isAutoscaled: boolean): Promise<Worl
 
 async function converge(world: World, administrator: Administrator): Promise<void> {
   world.log('revert all mistakes');
+  // After refused writes, the operator may be silent only because it waits to retry.
+  const idleMs = world.api.refusals.size > 0 ? LONGEST_RETRY_MS + IDLE_MS : IDLE_MS;
   world.api.refusals.clear();
   world.ambush = null;
   const isDone = () => {
@@ -54,7 +57,7 @@ async function converge(world: World, administrator: Administrator): Promise<voi
   for (let pass = 0; pass < 4 && (pass === 0 || difference(world) !== null); pass++) {
     await world.settle(PATIENCE_MS, isDone);
     if (difference(world) !== null) break;
-    await world.settle(IDLE_MS);
+    await world.settle(idleMs);
   }
   const found = difference(world);
   if (world.violations.size > 0) return;
