@@ -28,7 +28,7 @@ const NEWER_FIELDS = [
 
 test('NEWER_FIELDS has every field that would change the runs of the seeds below', () => {
   expect(fieldNames.difference(new Set(NEWER_FIELDS)).size).toBe(50);
-  // The autoscaling seeds ran with all of these fields. Pass any later one to them in `--without`.
+  // The seeds after the first list ran with all of these fields. Pass any later one to them in `--without`.
   expect(NEWER_FIELDS).toHaveLength(5);
 });
 
@@ -44,6 +44,13 @@ test.for([
   expect(await simulate('--without', NEWER_FIELDS.join(), seed)).toContain(
     '1 seeds, 0 with violations',
   );
+});
+
+test.for([
+  [968_802_857, 'a webhook delays a promotion for minutes'],
+  [968_803_906, 'a running backup job loses its NetworkPolicy and then its result'],
+] as const)('newer seed %i keeps the rules: %s', { timeout: 300_000 }, async ([seed]) => {
+  expect(await simulate(seed)).toContain('1 seeds, 0 with violations');
 });
 
 test.for([

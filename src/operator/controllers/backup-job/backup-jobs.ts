@@ -54,6 +54,8 @@ export class BackupJobs {
   readonly #warnings: Warnings;
   readonly #progress: ProgressTracker;
   readonly #nowMs: () => number;
+  /** The keys of observed Jobs that have lost their NetworkPolicy. No cache shows that they exist. */
+  readonly #withoutPolicy = new Set<string>();
 
   constructor(env: ControllerEnv, nowMs: () => number = Date.now) {
     this.#env = env;
@@ -64,7 +66,9 @@ export class BackupJobs {
 
   async observe(namespace: string, name: string): Promise<ObservedBackupJob> {
     const job = await this.#env.client.find('Job', namespace, name);
+    this.#withoutPolicy.delete(`${namespace}/${name}`);
     if (job === undefined || job.metadata.deletionTimestamp !== undefined) return NO_BACKUP_JOB;
+    if (!this.#hasPolicy(namespace, name)) this.#withoutPolicy.add(`${namespace}/${name}`);
     const { [ANNOTATIONS.specHash]: taskHash = '', [ANNOTATIONS.podHash]: podHash } =
       job.metadata.annotations ?? {};
     return { ...(await this.#stateOf(job, namespace, name)), taskHash, podHash };
@@ -142,6 +146,10 @@ export class BackupJobs {
   /** Returns true if any object of the backup job `name` exists. */
   exists(namespace: string, name: string): boolean {
     // The NetworkPolicy is created before the Job and deleted after it.
+    return this.#hasPolicy(namespace, name) || this.#withoutPolicy.has(`${namespace}/${name}`);
+  }
+
+  #hasPolicy(namespace: string, name: string): boolean {
     return this.#env.caches.NetworkPolicy.get(`${namespace}/${name}`) !== undefined;
   }
 
@@ -159,6 +167,7 @@ export class BackupJobs {
       }
     }
     secrets.forget(namespace, name);
+    this.#withoutPolicy.delete(`${namespace}/${name}`);
   }
 
   async #runningState(job: KubeObject, pods: readonly KubeObject[]): Promise<Finding> {
@@ -179,7 +188,7 @@ export class BackupJobs {
     return problem === '' ? this.#starting(pod) : waiting(problem);
   }
 
-  /** A pod cannot start without its Secret, and a job without its NetworkPolicy would never be replaced or deleted. */
+  /** A pod cannot start without its Secret, and may not reach the members or the store without its NetworkPolicy. */
   async #whyIncomplete({ metadata }: KubeObject, pod: KubeObject): Promise<string> {
     const { namespace = '', name, creationTimestamp } = metadata;
     if (
@@ -187,7 +196,7 @@ export class BackupJobs {
       this.#ageMs(creationTimestamp) < MOUNTED_MS
     )
       return '';
-    if (!this.exists(namespace, name)) return `NetworkPolicy ${name} was deleted`;
+    if (!this.#hasPolicy(namespace, name)) return `NetworkPolicy ${name} was deleted`;
     const secret = await this.#env.secrets.read(namespace, name, REFERENCED_SECRET_MS);
     return secret === null ? `Secret ${name} was deleted` : '';
   }
