@@ -201,3 +201,25 @@ test.each([
   });
   expect(report).toMatchObject(end);
 });
+
+test('a dry run lists the data that the restore would omit', async () => {
+  const path = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  writeFileSync(
+    join(path, 'dump.rdb'),
+    Buffer.concat([new RdbFile().end(), Buffer.from('Done.\n')]),
+  );
+  const report = await lastReport({
+    ...folderAt(path),
+    task: 'check',
+    isDryRun: true,
+    manifest: 'dump.rdb',
+    shards: [{ name: '0001', slots: [[0, 16383]] }],
+    engineVersion: '7.2',
+    clusterMode: true,
+    maxmemoryBytes: MAXMEMORY_BYTES,
+    expiry: 'keep',
+    nowMs: Date.now(),
+  });
+  expect(report).toEqual({ type: 'checked', leftOut: ['6 bytes after the end of the RDB data'] });
+});
