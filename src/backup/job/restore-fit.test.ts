@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { TestHost } from '#node/session/testing/host.ts';
 import { restoreLimits } from '#protocol/backup/fit.ts';
 import type { CaptureDefinition } from '#protocol/capture/definition.ts';
-import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { fileOf, HEAD } from '#storage/snapshot/testing/file.ts';
 import { recordCounter, refuseUnfit } from './restore-fit.ts';
@@ -102,36 +101,5 @@ test.each([300, 2100, 5000, 70_000])(
       restore('orders', 32 * MIB, keyBytes + 32 * MIB + spareBytes, { evicts: true });
     expect(withRoom(-300_000)).toThrow('could evict restored keys');
     expect(withRoom(MIB)).not.toThrow();
-  },
-);
-
-test.each([
-  [100, 4096],
-  [2, 4096],
-  [100, 0],
-  [0, 0],
-])(
-  'streams with nodes of %i entries and %i bytes are refused before they would be evicted',
-  (entries, bytes) => {
-    const host = new TestHost();
-    const client = host.connect();
-    Object.assign(host.keyspace.limits, {
-      streamNodeMaxEntries: entries,
-      streamNodeMaxBytes: bytes,
-    });
-    for (let at = 1; at <= 500; at++) client.send('XADD', 's', `1-${at}`, 'f'.repeat(2100), 'v');
-    const hasCustomStreamNodes = host.keyspace.streams.hasCustomNodes;
-    expect(hasCustomStreamNodes).toBe(entries !== 100 || bytes !== 4096);
-    const content = { ...contentOf('backup', host.keyspace.memoryBytes), hasCustomStreamNodes };
-    const file = fileOf(host.keyspace, { ...HEAD, formatLevel: 3 });
-    const { keyspace } = new Driver('replica');
-    new SnapshotReader(keyspace).push(file);
-    const restoreInto = (maxmemoryBytes: number) => () => {
-      const counter = recordCounter({ maxmemoryBytes, evicts: true }, SHARDS, content);
-      new SnapshotReader(null, counter?.visitor).push(file);
-      counter?.finish();
-    };
-    expect(restoreInto(keyspace.memoryBytes - MIB / 4 - 1)).toThrow('could evict restored keys');
-    expect(restoreInto(keyspace.memoryBytes * 1.2)).not.toThrow();
   },
 );

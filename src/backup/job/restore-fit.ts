@@ -83,9 +83,6 @@ export function recordCounter(
       const dataBytes = sourceBytes + (evicts ? sumOfSlots(estimate.growthBytes, slots) : 0);
       const reservedBytes = unusedReservations(limits, eventBytes);
       checkRoom(name, { dataBytes, reservedBytes, isEstimated }, limits);
-      if (!evicts || content.hasCustomStreamNodes !== true) continue;
-      const estimatedBytes = content.residentFor(slots) + sumOfSlots(loaded, slots);
-      checkRoom(name, { dataBytes: estimatedBytes, reservedBytes, isEstimated: true }, limits);
     }
   };
   return { visitor: estimate.snapshotVisitor(), checkAfter, finish };

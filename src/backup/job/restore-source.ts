@@ -47,8 +47,6 @@ export interface Content {
   readonly engineVersion: string | null;
   /** The members must build search indexes. Those of RDB files are not restored. */
   readonly hasIndexes: boolean;
-  /** Streams may need more memory than in the source, which {@link memoryFor} reports. */
-  readonly hasCustomStreamNodes?: boolean;
   /** The number of keys in databases 1 to 15. */
   readonly furtherKeys: number;
   /** Descriptions of the data that is skipped because Holdfast does not support it. */
@@ -95,7 +93,6 @@ async function openParts(
   return {
     kind: 'backup',
     hasIndexes: catalog.indexes.length > 0,
-    hasCustomStreamNodes: manifest.parts.some((part) => part.hasCustomStreamNodes === true),
     totalBytes: totalsOf(manifest.parts).sizeBytes,
     heads,
     fileLibraries: heads.map(({ libraries }) => libraries),

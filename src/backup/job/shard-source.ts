@@ -66,7 +66,6 @@ function memoryOf(statuses: readonly MemberStatus[]): PartMemory {
     memoryBytes,
     ...(searchIndexBytes > 0 && { searchIndexBytes }),
     ...(addressUnit !== undefined && { addressUnit }),
-    ...(largest?.hasCustomStreamNodes === true && { hasCustomStreamNodes: true }),
   };
 }
 

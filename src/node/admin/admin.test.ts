@@ -48,7 +48,6 @@ const STATUS: MemberStatus = {
   isBuildingIndexes: false,
   reservedBytes: 0,
   searchIndexBytes: 0,
-  hasCustomStreamNodes: false,
   maxmemoryBytes: 0,
   maxResidentBytes: 0,
   ineligibleBytes: 0,

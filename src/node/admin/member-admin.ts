@@ -167,7 +167,6 @@ export class MemberAdmin implements AdminHandler {
       reservedBytes: member?.keyspace.captures.unusedBytes ?? 0,
       isBuildingIndexes: member?.host.search.isBuildingIndexes ?? false,
       searchIndexBytes: member?.keyspace.searchIndexBytes ?? 0,
-      hasCustomStreamNodes: member?.keyspace.streams.hasCustomNodes ?? false,
       maxmemoryBytes: node.maxmemoryBytes,
       maxResidentBytes: tier?.limitBytes ?? 0,
       measuredIneligibleBytes: tier?.ineligibleBytes ?? 0,

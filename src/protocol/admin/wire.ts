@@ -85,8 +85,6 @@ export interface MemberStatus {
   readonly isBuildingIndexes?: boolean;
   /** The part of {@link memoryBytes} that search indexes take. Earlier versions omit this field. */
   readonly searchIndexBytes?: number;
-  /** Streams were written with `stream-node-max-…` other than the defaults. Earlier versions omit this field. */
-  readonly hasCustomStreamNodes?: boolean;
   readonly maxmemoryBytes: number;
   /**
    * The limit on the data in memory, after the tier's buffers; 0 without data tiering. Versions that lack data tiering

@@ -27,14 +27,9 @@ export interface Part {
   readonly searchIndexBytes?: number;
   /** The address unit with which `memoryBytes` was measured. Release a8f46a7 omits it. */
   readonly addressUnit?: AddressUnit;
-  /** Present if `memoryBytes` includes stream nodes of other sizes than a restore creates. */
-  readonly hasCustomStreamNodes?: true;
 }
 
-export type PartMemory = Pick<
-  Part,
-  'memoryBytes' | 'searchIndexBytes' | 'addressUnit' | 'hasCustomStreamNodes'
->;
+export type PartMemory = Pick<Part, 'memoryBytes' | 'searchIndexBytes' | 'addressUnit'>;
 
 export interface Manifest {
   readonly version: 1;

@@ -27,7 +27,7 @@ import { EntryContent } from './entry-content.ts';
 import { halfAt, StreamId } from './id.ts';
 import { COUNT, END, type IdChain, KEY_AT, NODE_HEADER, OWN, START } from './id-chain.ts';
 
-/** The defaults of `stream-node-max-entries` and `stream-node-max-bytes`. A snapshot always loads with these. */
+/** `stream-node-max-entries` and `stream-node-max-bytes`. Only test commands change them. */
 export const FULL_NODE = { entries: 100, bytes: 4096 };
 const ADDED_COUNT = OWN;
 const LAST_AT = OWN + 1;

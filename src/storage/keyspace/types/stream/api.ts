@@ -14,7 +14,7 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { lebBytes, writeLeb } from '#base/leb.ts';
-import { FULL_NODE, type StreamEntries } from '#storage/data/stream/entries.ts';
+import type { StreamEntries } from '#storage/data/stream/entries.ts';
 import { HIGHEST, LOWEST, StreamId } from '#storage/data/stream/id.ts';
 import { writeContent } from '#storage/data/stream/parts.ts';
 import type { Stream } from '#storage/data/stream/stream.ts';
@@ -47,8 +47,6 @@ export class Streams {
   /** The current field and value; see {@link nextField}. */
   readonly field: ByteRange;
   readonly value: ByteRange;
-  /** An entry was added with other node limits than a snapshot loads with, so a load may need more memory. */
-  hasCustomNodes = false;
 
   readonly #store: TypeStore;
   readonly #stream: Stream;
@@ -197,9 +195,6 @@ export class Streams {
     if (store.large.any) streamScanAt(store.large, root)?.beforeEntry(id);
     this.#entries.nodeEntries = limits.streamNodeMaxEntries;
     this.#entries.nodeBytes = limits.streamNodeMaxBytes;
-    this.hasCustomNodes ||=
-      limits.streamNodeMaxEntries !== FULL_NODE.entries ||
-      limits.streamNodeMaxBytes !== FULL_NODE.bytes;
     stream.put(id, content, start, end);
     if (store.keeping) {
       store.undo.begin(UNDO.streamUnadd, key, keyStart, keyEnd);
