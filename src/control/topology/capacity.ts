@@ -3,6 +3,7 @@
  * usage that primaries report. The headroom covers concurrent writes and slots of uneven size. The functions are pure.
  */
 import type { MemberStatus } from '#protocol/admin/wire.ts';
+import { LAST_WRITE_BYTES } from '#protocol/config/budget.ts';
 
 export type Fill = Pick<
   MemberStatus,
@@ -61,6 +62,19 @@ export function whyTooSmall(members: readonly Fill[], maxmemoryBytes: number): s
   return `a shard has ${mib(used)} of data, and a member would have room for ${mib(capacity)} (${ofIt})`;
 }
 
+/** Returns why a following shard would evict keys or lack room for its change captures once promoted, or ''. */
+export function whyTooFullToPromote(primary: Fill, evicts: boolean): string {
+  const { memoryBytes, reservedBytes = 0, maxmemoryBytes } = primary;
+  const fits = maxmemoryBytes === 0 || takenBytes(primary) <= maxmemoryBytes + LAST_WRITE_BYTES;
+  if (fits || (reservedBytes === 0 && !evicts)) return '';
+  const reserved = reservedBytes > 0 ? `, change captures reserve ${mib(reservedBytes)} more` : '';
+  const remedy = reservedBytes > 0 ? ', lower maxBytes in spec.changeCaptures' : '';
+  return (
+    `would ${evicts ? 'evict keys' : 'refuse writes'}, because the data takes ${mib(memoryBytes)}${reserved}, ` +
+    `and maxmemory is ${mib(maxmemoryBytes)}: add memory${remedy}, or force the promotion`
+  );
+}
+
 /**
  * Returns the recommended number of shards of the current size. The result is stable under small changes of the data,
  * and after scaling to it.
@@ -99,7 +113,7 @@ function sumOf(primaries: readonly Fill[]): { readonly used: number; readonly le
 }
 
 function reservationOf({ captures = [] }: Fill): number {
-  const running = captures.filter(({ state }) => state === 'capturing');
+  const running = captures.filter(({ state }) => state === 'capturing' || state === 'following');
   return running.reduce((sum, { definition }) => sum + definition.maxBytes, 0);
 }
 

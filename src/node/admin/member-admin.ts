@@ -164,7 +164,7 @@ export class MemberAdmin implements AdminHandler {
       keys: member?.keyspace.size ?? 0,
       furtherKeys: member === null ? 0 : member.keyspace.size - member.keyspace.sizeOf(0),
       memoryBytes: member?.keyspace.memoryBytes ?? 0,
-      reservedBytes: member?.keyspace.captures.unusedBytes ?? 0,
+      reservedBytes: member?.captures.reservedBytes ?? 0,
       isBuildingIndexes: member?.host.search.isBuildingIndexes ?? false,
       searchIndexBytes: member?.keyspace.searchIndexBytes ?? 0,
       maxmemoryBytes: node.maxmemoryBytes,

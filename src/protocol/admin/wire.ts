@@ -79,7 +79,7 @@ export interface MemberStatus {
   /** The number of these keys that are in databases other than 0. */
   readonly furtherKeys?: number;
   readonly memoryBytes: number;
-  /** The part of `maxmemory` that a primary's change captures have reserved beyond {@link memoryBytes}. */
+  /** The part of `maxmemory` that a primary's change captures reserve beyond {@link memoryBytes}, now or once promoted. */
   readonly reservedBytes?: number;
   /** Search indexes are being built, as after a restart, so {@link memoryBytes} will still grow. */
   readonly isBuildingIndexes?: boolean;

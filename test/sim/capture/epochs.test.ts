@@ -136,6 +136,22 @@ test.each([
   expect(scene.declare([{}]).lines()).toEqual([`start ${reason}`]);
 });
 
+test.each([0, 1, 100])(
+  'a standby with %i events predicts the reservation of its promotion',
+  (count) => {
+    const scene = started();
+    for (let at = 0; at < count; at++) scene.run(`SET k${at} ${'v'.repeat(500)}`);
+    const reserved = () =>
+      scene.pass(1000).shards.map((shard) => shard.ready().member?.captures.reservedBytes ?? 0);
+    request(scene, (shard) => shard.demote({ epoch: 1, positions: {} }));
+    moveToCluster(scene, 'standby');
+    const predicted = reserved();
+    expect(Math.min(...predicted)).toBeGreaterThan(0);
+    request(scene, (shard) => shard.promote({ epoch: 1, token: 'token' }));
+    expect(reserved()).toEqual(predicted);
+  },
+);
+
 test('a removed capture ends with a gap, and leaves no key once its stream is deleted', () => {
   const scene = started();
   const [owner, other] = scene.shards;

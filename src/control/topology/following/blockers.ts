@@ -1,9 +1,10 @@
-/** Finds the reasons for which a cluster cannot follow its source or be demoted. */
+/** Finds the reasons for which a cluster cannot follow its source or be promoted or demoted. */
 import { hasLocation } from '#api/backups.ts';
 import { archiveLocation } from '#api/follow/spec.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import { truncatedList } from '#api/truncated-list.ts';
+import { whyTooFullToPromote } from '#control/topology/capacity.ts';
 import type { FollowInputs } from './inputs.ts';
 
 export interface Blocker {
@@ -30,6 +31,16 @@ function whyNoSource({ follow, backups }: MemoryClusterSpec): string {
   if (follow.archive === undefined || hasLocation(archiveLocation(follow.archive, backups)))
     return '';
   return 'the archive of the source has no location: set spec.follow.archive.backups';
+}
+
+/** Eviction and change captures begin at the promotion. Returns '' if every shard has room for that. */
+export function whyNoRoom({ spec, shards }: FollowInputs): string {
+  const evicts = (spec.parameters['maxmemory-policy'] ?? 'noeviction') !== 'noeviction';
+  for (const { name, primary } of shards) {
+    const why = primary === undefined ? '' : whyTooFullToPromote(primary.status, evicts);
+    if (why !== '') return `shard ${name} ${why}`;
+  }
+  return '';
 }
 
 /** Returns '' if a writable cluster can begin a switchover. */

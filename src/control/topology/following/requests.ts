@@ -7,7 +7,7 @@ import type { FollowStatus } from '#api/follow/status.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import type { CutoverCheck } from '#protocol/replicator/status.ts';
 import type { CutoverStep } from '#protocol/replicator/status.ts';
-import { blockerOf, whyNotDemotable } from './blockers.ts';
+import { blockerOf, whyNoRoom, whyNotDemotable } from './blockers.ts';
 import { isUnpromoted, replicatorOf, statesOf } from './inputs.ts';
 import type { FollowCommand, FollowInputs } from './inputs.ts';
 import { clipped } from './report.ts';
@@ -73,6 +73,8 @@ export function promote(
   if (blocker !== null) return refused(blocker.message);
   if (argument === FENCE && inputs.spec.follow?.redis === undefined)
     return refused('only a Redis source can be fenced; demote a Holdfast source instead');
+  const noRoom = whyNoRoom(inputs);
+  if (noRoom !== '') return refused(noRoom);
   return awaitCutover(inputs, status, token, argument === FENCE);
 }
 

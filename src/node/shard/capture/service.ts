@@ -139,6 +139,12 @@ export class CaptureService implements CaptureShard, SenderHost, ReceiverHost {
       .join();
   }
 
+  /** The unused reservations. A following primary returns those that its promotion will make. */
+  get reservedBytes(): number {
+    const isPending = this.#member.keyspace.recording && this.#blocker === 'following';
+    return isPending ? this.#captures.predictUnusedBytes() : this.#captures.unusedBytes;
+  }
+
   status(): readonly CaptureStatus[] {
     const { keyspace, ownership } = this.#member;
     const idle = keyspace.recording ? (this.#blocker ?? 'replica') : 'replica';

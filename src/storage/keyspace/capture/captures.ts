@@ -12,9 +12,11 @@ import type { CaptureDefinition } from '#protocol/capture/definition.ts';
 import { clientNameStart } from '#storage/keyspace/databases.ts';
 import { EFFECT, isKeyEffect } from '#storage/keyspace/effects/effects.ts';
 import { EffectReader } from '#storage/keyspace/effects/reader.ts';
+import { TYPE_STREAM } from '#storage/keyspace/record.ts';
 import type { CaptureHooks } from '#storage/keyspace/store.ts';
 import { Capture } from './capture.ts';
 import { Changes, EVENT_BYTES } from './changes.ts';
+import { PartitionKeys } from './keys.ts';
 import type { CaptureShard, KeyspaceParts } from './parts.ts';
 import { ReservedNames } from './reserved-names.ts';
 import type { CaptureStream } from './stream.ts';
@@ -94,6 +96,22 @@ export class Captures implements CaptureHooks {
     this.needsReload = false;
     this.#namesChanged();
     this.#endUnit();
+  }
+
+  /** Predicts {@link unusedBytes} for captures that have not started. Events in outboxes make it too high. */
+  predictUnusedBytes(): number {
+    const { databaseMap, store, streams } = this.#parts;
+    const db = databaseMap.physicalDbOf(0);
+    return this.definitions.reduce((sum, { name, maxBytes, partitions }) => {
+      let bytes = maxBytes;
+      for (let partition = 0; partition < partitions; partition++) {
+        const record = new PartitionKeys(db, name, partition).stream.locate(store);
+        if (record === 0 || store.records.typeOf(record) !== TYPE_STREAM) continue;
+        streams.open(record);
+        bytes -= streams.entryBytes;
+      }
+      return sum + Math.max(0, bytes);
+    }, 0);
   }
 
   slotsChanged(): void {

@@ -164,6 +164,32 @@ describe('a promotion', () => {
     expect(cluster.readOnlyShards()).toBe(2);
   });
 
+  test.each([
+    ['allkeys-lru', 32, 16, ''],
+    ['allkeys-lru', 48.25, 0, ''],
+    ['allkeys-lru', 32.5, 16, 'would evict keys'],
+    ['volatile-ttl', 49, 0, 'would evict keys'],
+    ['noeviction', 41, 16, 'would refuse writes'],
+    ['noeviction', 49, 0, ''],
+  ])(
+    'with %s, %d of 48 MiB used and %d reserved, has the refusal "%s"',
+    (policy, used, reserved, refusal) => {
+      const cluster = new FollowingCluster(1).request('promote', '@1');
+      const [memoryBytes, reservedBytes, maxmemoryBytes] = [used, reserved, 48].map(
+        (one) => one * 2 ** 20,
+      );
+      cluster.fill = { memoryBytes, reservedBytes, maxmemoryBytes };
+      cluster.spec = { parameters: { 'maxmemory-policy': policy } };
+      cluster.cutover = READY;
+      cluster.settle();
+      expect(cluster.result('promote')).toContain(refusal);
+      expect(cluster.readOnlyShards()).toBe(refusal === '' ? 0 : 2);
+      cluster.cutover = { ...READY, request: '2' };
+      cluster.request('promote', 'force@2').settle();
+      expect(cluster.readOnlyShards()).toBe(0);
+    },
+  );
+
   test('works with a released replicator, which names no request', () => {
     const cluster = new FollowingCluster(1).request('promote', '@1');
     cluster.cutover = { result: 'ready', token: READY.token };

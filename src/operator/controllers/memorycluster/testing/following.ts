@@ -1,5 +1,6 @@
 /** Simulates a following cluster of two shards across reconciles, for tests. */
 import type { SplitCheck } from '#protocol/backup/archiver.ts';
+import type { Fill } from '#control/topology/capacity.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
 import type { CutoverResult, ReplicatorStatus } from '#protocol/replicator/status.ts';
@@ -44,6 +45,7 @@ export class FollowingCluster {
   splitCheck: SplitCheck | null = null;
   seconds = 0;
   hasOldMembers = false;
+  fill: Partial<Fill> = {};
   readonly #base = archived(STANDBY_SPEC, serving({ spec: { numShards: 2 } }));
 
   constructor(epoch: number) {
@@ -91,7 +93,10 @@ export class FollowingCluster {
     const cutover = this.cutover && { ...this.cutover, clusterId: CLUSTER_ID, epoch: 1 };
     const members = [...base.members.keys()].map((name) => {
       const following = states.get(name.split('-')[1]) ?? shardState(0);
-      return [name, changed(base, name, this.hasOldMembers ? {} : { following })] as const;
+      return [
+        name,
+        changed(base, name, this.hasOldMembers ? {} : { following, ...this.fill }),
+      ] as const;
     });
     return {
       ...base,
