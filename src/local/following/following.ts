@@ -195,7 +195,15 @@ export class Following {
       this.#replicator.observe(cutoverStep(this.status, commands, follow?.redis !== undefined)),
       Promise.all(reads),
     ]);
-    return { ...reported, states: new Map(states.flat()) };
+    const measured = reported.cutover?.result === 'ready' ? shards : [];
+    const fills = await Promise.all(
+      measured.map(async ({ name, primary }) => {
+        const status =
+          primary && (await this.#options.client(primary.name).status().catch(retryLater));
+        return status ? [[name, status] as const] : [];
+      }),
+    );
+    return { ...reported, states: new Map(states.flat()), fills: new Map(fills.flat()) };
   }
 
   #plan(

@@ -34,10 +34,11 @@ function whyNoSource({ follow, backups }: MemoryClusterSpec): string {
 }
 
 /** Eviction and change captures begin at the promotion. Returns '' if every shard has room for that. */
-export function whyNoRoom({ spec, shards }: FollowInputs): string {
+export function whyNoRoom({ spec, shards, observed }: FollowInputs): string {
   const evicts = (spec.parameters['maxmemory-policy'] ?? 'noeviction') !== 'noeviction';
   for (const { name, primary } of shards) {
-    const why = primary === undefined ? '' : whyTooFullToPromote(primary.status, evicts);
+    const fill = observed.fills?.get(name) ?? primary?.status;
+    const why = fill === undefined ? '' : whyTooFullToPromote(fill, evicts);
     if (why !== '') return `shard ${name} ${why}`;
   }
   return '';

@@ -3,6 +3,7 @@ import type { FollowStatus } from '#api/follow/status.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { SplitCheck } from '#protocol/backup/archiver.ts';
+import type { Fill } from '#control/topology/capacity.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import type { CutoverCheck, ReplicatorStatus } from '#protocol/replicator/status.ts';
 import type { FollowingState } from '#storage/following/state.ts';
@@ -16,6 +17,8 @@ export interface ObservedFollowing {
   readonly cutover: CutoverCheck | null;
   /** The committed state of each shard whose primary has responded. */
   readonly states: ReadonlyMap<string, FollowingState>;
+  /** If the cutover is ready, the memory of each responding primary after the changes that the check waited for. */
+  readonly fills?: ReadonlyMap<string, Fill>;
 }
 
 export const NOTHING_OBSERVED: ObservedFollowing = {

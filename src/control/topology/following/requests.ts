@@ -8,7 +8,7 @@ import { archiveSettings } from '#api/point-in-time.ts';
 import type { CutoverCheck } from '#protocol/replicator/status.ts';
 import type { CutoverStep } from '#protocol/replicator/status.ts';
 import { blockerOf, whyNoRoom, whyNotDemotable } from './blockers.ts';
-import { isUnpromoted, replicatorOf, statesOf } from './inputs.ts';
+import { formedShards, isUnpromoted, replicatorOf, statesOf } from './inputs.ts';
 import type { FollowCommand, FollowInputs } from './inputs.ts';
 import { clipped } from './report.ts';
 import { isSeeding } from './seeding.ts';
@@ -137,6 +137,11 @@ function awaitCutover(
       replicatorOf(observed, status)?.fence === undefined
     )
       return { status: { ...status, request } };
+    const silent = formedShards(inputs).find(({ name }) => observed.fills?.has(name) !== true);
+    if (silent !== undefined) {
+      const waitingFor = `the primary of shard ${silent.name} does not respond`;
+      return { status: { ...status, request: { ...request, waitingFor } } };
+    }
     const promotion = { time: now, forced: false, switchoverToken: check.token };
     return { status: { ...status, phase: 'promoting', promotion } };
   }

@@ -190,6 +190,14 @@ describe('a promotion', () => {
     },
   );
 
+  test('waits until the memory of every primary is known', () => {
+    const cluster = new FollowingCluster(1).request('promote', '@1');
+    cluster.fill = null;
+    cluster.cutover = READY;
+    expect(cluster.settle().status.follow?.request?.waitingFor).toContain('primary of shard 0001');
+    expect(cluster.readOnlyShards()).toBe(2);
+  });
+
   test('works with a released replicator, which names no request', () => {
     const cluster = new FollowingCluster(1).request('promote', '@1');
     cluster.cutover = { result: 'ready', token: READY.token };

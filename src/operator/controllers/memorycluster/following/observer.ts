@@ -1,4 +1,5 @@
 /** Observes the replicator and the shard states of each following cluster. Other clusters cause no requests. */
+import type { NodeClient } from '#clients/admin/client.ts';
 import { NodeClientError } from '#clients/admin/errors.ts';
 import { companionName, METRICS_PORT } from '#api/names.ts';
 import { errorMessage } from '#kube/errors.ts';
@@ -58,26 +59,30 @@ export class FollowingObserver {
     if (step !== null) release();
     // The status is read afterwards, so that it reports the fence.
     const cutover = step && (await this.#runCutoverStep(key, previous?.clusterId, step));
-    const [{ status, problem }, states] = await Promise.all([
+    const [{ status, problem }, states, fills] = await Promise.all([
       this.#replicators.observe(key, previous?.clusterId, isExpected),
-      this.#readStates(key, observed),
+      this.#askPrimaries(key, observed, (client) => client.following()),
+      cutover?.result === 'ready'
+        ? this.#askPrimaries(key, observed, (client) => client.status())
+        : null,
     ]);
-    return { replicator: status, problem, states, cutover };
+    return { replicator: status, problem, states, cutover, ...(fills && { fills }) };
   }
 
   forget(key: string): void {
     this.#replicators.forget(key);
   }
 
-  async #readStates(
+  async #askPrimaries<T>(
     key: string,
     { members }: FollowedCluster,
-  ): Promise<ObservedFollowing['states']> {
+    ask: (client: NodeClient) => Promise<T>,
+  ): Promise<ReadonlyMap<string, T>> {
     const shards = Map.groupBy(members.values(), ({ name }) => parseMemberName(name)?.shard ?? '');
     const reads = [...shards].map(async ([shard, ofShard]) => {
       const client = this.#members.client(key, primaryOf(ofShard)?.name ?? '');
       try {
-        return client === null ? [] : [[shard, await client.following()] as const];
+        return client === null ? [] : [[shard, await ask(client)] as const];
       } catch (error) {
         if (error instanceof NodeClientError) return [];
         throw error;

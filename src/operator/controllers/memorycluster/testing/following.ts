@@ -45,7 +45,8 @@ export class FollowingCluster {
   splitCheck: SplitCheck | null = null;
   seconds = 0;
   hasOldMembers = false;
-  fill: Partial<Fill> = {};
+  /** The memory of each primary after the cutover check; null if they do not respond. */
+  fill: Fill | null = { memoryBytes: 0, maxmemoryBytes: 0 };
   readonly #base = archived(STANDBY_SPEC, serving({ spec: { numShards: 2 } }));
 
   constructor(epoch: number) {
@@ -87,17 +88,15 @@ export class FollowingCluster {
   }
 
   #observe(): Observed {
-    const { annotations, previous, replicator, states } = this;
+    const { annotations, fill, previous, replicator, states } = this;
     const base = this.#base;
     const { object, cluster } = created({ spec: { ...STANDBY_SPEC, ...this.spec }, annotations });
     const cutover = this.cutover && { ...this.cutover, clusterId: CLUSTER_ID, epoch: 1 };
     const members = [...base.members.keys()].map((name) => {
       const following = states.get(name.split('-')[1]) ?? shardState(0);
-      return [
-        name,
-        changed(base, name, this.hasOldMembers ? {} : { following, ...this.fill }),
-      ] as const;
+      return [name, changed(base, name, this.hasOldMembers ? {} : { following })] as const;
     });
+    const fills = new Map(fill && ['0001', '0002'].map((shard) => [shard, fill]));
     return {
       ...base,
       object,
@@ -112,7 +111,7 @@ export class FollowingCluster {
           ...(this.splitCheck && { splitCheck: this.splitCheck }),
         },
       },
-      following: { replicator, problem: '', cutover, states: new Map(states) },
+      following: { replicator, problem: '', cutover, states: new Map(states), fills },
     };
   }
 }
