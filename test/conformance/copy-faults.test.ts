@@ -219,6 +219,7 @@ test.each(['Redis', 'Holdfast'] as const)(
 
 test.runIf(IS_FULL)(
   `an interrupted copy of a million keys succeeds only with equal data (SEED=${SEED})`,
-  { timeout: 1_500_000 },
+  // Two faults can require four copies, each of which takes several minutes on a slow machine.
+  { timeout: 3_600_000 },
   () => runTrial('Holdfast', 1_000_000, 2),
 );
