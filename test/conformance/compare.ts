@@ -35,8 +35,11 @@ export function normalize(line: Line, reply: string): ReplyValue {
   const together = unordered.get(name);
   if (together !== undefined) return [type, sorted(value, together)];
   const scanGroupSize = scans.get(name);
-  if (scanGroupSize !== undefined && Array.isArray(value))
-    return [value[0], sorted(value[1], scanGroupSize)];
+  if (scanGroupSize !== undefined && Array.isArray(value)) {
+    // The elements after a cursor that no scan has returned depend on the hash table's layout.
+    const isFromStart = Number(line[name === 'SCAN' ? 1 : 2]) === 0;
+    return [value[0], isFromStart ? sorted(value[1], scanGroupSize) : []];
+  }
   if (random.has(name)) return [type, shape(value)];
   const unit = timed.get(name);
   if (unit !== undefined) {
