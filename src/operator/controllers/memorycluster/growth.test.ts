@@ -63,7 +63,9 @@ test('no function of a plan is called quadratically often in the number of shard
   const [small, large] = [await countFor(4), await countFor(24)];
   expect(large.size).toBeGreaterThan(100);
   // Six times the shards cause 6 times the linear work, and about 30 times the quadratic work.
-  expect([...large].filter(([name, count]) => count > 12 * (small.get(name) ?? 2))).toEqual([]);
+  // V8 omits a function whose few calls it has missed, or reports it with a count of 0.
+  const limitOf = (name: string) => 12 * ((small.get(name) ?? 0) || 2);
+  expect([...large].filter(([name, count]) => count > limitOf(name))).toEqual([]);
 });
 
 test('a new member ID is sent to its shard only, with the addresses of all members', () => {
