@@ -11,6 +11,8 @@ export const FENCE = 'fence';
 export const NO_FENCE = 'no-fence';
 /** The value of `fence` if the source may be fenced, but the nodes and their previous settings are unknown. */
 export const UNKNOWN_FENCE = 'restore min-replicas-to-write on each node with CONFIG SET';
+/** The code of the warning that a promotion makes a shard evict keys or refuse writes. */
+export const NO_ROOM = 'NoRoomToPromote';
 /** A promotion or demotion that cannot begin within this time is refused. */
 export const REQUEST_TIMEOUT_MS = 60_000;
 
@@ -56,7 +58,11 @@ export const followStatus = object('The state of following. It is kept after the
   }),
   lagSeconds: integer('The age of the oldest stream time at observedAt.', { minimum: 0 }),
   observedAt: timestamp('The time of lagSeconds and streams, which are updated every 10 seconds.'),
-  findings: list('The results of the preflight check.', finding, FOLLOW_LIMITS.findings),
+  findings: list(
+    'The results of the preflight check, and a warning if a shard lacks memory for the promotion.',
+    finding,
+    FOLLOW_LIMITS.findings,
+  ),
   streams: list(
     'The positions in the source. After a promotion they are final: later writes of the source are missing.',
     stream,

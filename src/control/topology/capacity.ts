@@ -68,10 +68,10 @@ export function whyTooFullToPromote(primary: Fill, evicts: boolean): string {
   const fits = maxmemoryBytes === 0 || takenBytes(primary) <= maxmemoryBytes + LAST_WRITE_BYTES;
   if (fits || (reservedBytes === 0 && !evicts)) return '';
   const reserved = reservedBytes > 0 ? `, change captures reserve ${mib(reservedBytes)} more` : '';
-  const remedy = reservedBytes > 0 ? ', lower maxBytes in spec.changeCaptures' : '';
+  const remedy = reservedBytes > 0 ? ' or lower maxBytes in spec.changeCaptures' : '';
   return (
     `would ${evicts ? 'evict keys' : 'refuse writes'}, because the data takes ${mib(memoryBytes)}${reserved}, ` +
-    `and maxmemory is ${mib(maxmemoryBytes)}: add memory${remedy}, or force the promotion`
+    `and maxmemory is ${mib(maxmemoryBytes)}: add memory${remedy}`
   );
 }
 

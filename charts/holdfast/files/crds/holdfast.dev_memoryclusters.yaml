@@ -2716,7 +2716,7 @@ spec:
                       maxLength: 64
                       format: date-time
                     findings:
-                      description: The results of the preflight check.
+                      description: The results of the preflight check, and a warning if a shard lacks memory for the promotion.
                       type: array
                       maxItems: 50
                       x-kubernetes-list-type: atomic

@@ -166,6 +166,15 @@ test('a forced promotion reports the last known positions, and then the final on
   expect(annotation('promote')).toMatch(/^force@\w+$/);
 });
 
+test('a forced promotion warns of evictions before the confirmation and in its result', async () => {
+  const findings = [{ severity: 'warning', code: 'NoRoomToPromote', message: 'evicts' } as const];
+  putFollower({ findings });
+  operatorReports('promote', 'Done', { ...FORCED, findings });
+  const { stdout, stderr } = await kube.runLine('promote shop --force --yes');
+  expect(stderr).toContain('Warning: evicts');
+  expect(stdout).toContain('Warning: evicts');
+});
+
 test('a repeated promotion prints the report and requests nothing', async () => {
   putFollower(FORCED);
   expect(JSON.parse((await kube.runLine('promote shop -o json')).stdout)).toMatchObject(FORCED);

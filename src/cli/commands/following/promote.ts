@@ -1,5 +1,5 @@
 /** `holdfast promote`: makes a following cluster writable. */
-import { FENCE, FORCE, NO_FENCE, UNKNOWN_FENCE } from '#api/follow/status.ts';
+import { FENCE, FORCE, NO_FENCE, NO_ROOM, UNKNOWN_FENCE } from '#api/follow/status.ts';
 import { lossLines } from '#cli/format/following.ts';
 import { KUBE_OPTIONS, oneCluster, wantsJson, withKube, writeJson } from '#cli/kube.ts';
 import { ask, confirm, CONFIRM_OPTIONS } from '#cli/operation.ts';
@@ -37,7 +37,7 @@ export const promote: Subcommand = {
   description: [
     'Make a following cluster writable, as soon as it has all writes of its source. First stop all writes to a Redis source, or `demote` a Holdfast source. If the cluster cannot catch up within a minute, the command fails and changes nothing.',
     'The command waits until a Redis source has been idle for twice the longest gap between its recent writes. It then fences the source with `min-replicas-to-write`, so that late writes fail, and prints how to undo that. A failed promotion removes the fence. If the source forbids `CONFIG SET`, it stays writable, and the command reports that.',
-    'Use `--force` if the source is lost, or to cancel the switchover of a demoted cluster. It is refused if the other cluster of a switchover is known to be writable. The command reports which writes may be missing, before the confirmation and after the promotion.',
+    'Use `--force` if the source is lost, or to cancel the switchover of a demoted cluster. It is refused if the other cluster of a switchover is known to be writable. The command reports which writes may be missing and whether keys will be evicted, before the confirmation and after the promotion.',
     'Ctrl-C withdraws the request, unless the promotion has begun.',
   ],
   examples: ['promote shop --fence', 'promote shop', 'promote shop --force'],
@@ -62,8 +62,10 @@ async function runPromote(kube: Clusters, name: string, options: ParsedFlags): P
     else process.stdout.write(`${[headline, ...resultLines(follow, isRedis)].join('\n')}\n`);
   };
   if (before.phase === 'promoted') return report(`${name} is already promoted`, before);
-  if (isForced || mayLackWrites(before))
-    process.stderr.write(`Last reported state of ${name}:\n${lossLines(before).join('\n')}\n`);
+  if (isForced || mayLackWrites(before)) {
+    const lines = [...lossLines(before), ...warningLines(before)];
+    process.stderr.write(`Last reported state of ${name}:\n${lines.join('\n')}\n`);
+  }
   const argument =
     given.at(0) ?? (isRedis && (await declinesFence(before, options)) ? NO_FENCE : '');
   await confirm(consequences(name, before, isForced), options);
@@ -107,10 +109,15 @@ function consequences(name: string, { phase, source }: FollowView, isForced: boo
   return `${name} will accept writes and permanently stop following ${source}. Make sure that no client writes to the source.`;
 }
 
+function warningLines({ findings }: FollowView): string[] {
+  return findings
+    .filter(({ code }) => code === 'IndexesSkipped' || code === NO_ROOM)
+    .map(({ message }) => `Warning: ${message}`);
+}
+
 function resultLines(follow: FollowView, isRedis: boolean): string[] {
   const lines = mayLackWrites(follow) ? lossLines(follow) : [];
-  for (const { code, message } of follow.findings)
-    if (code === 'IndexesSkipped') lines.push(`Warning: ${message}`);
+  lines.push(...warningLines(follow));
   if (follow.fence !== undefined) lines.push(fenceLine(follow.fence));
   else if (isRedis) lines.push(UNFENCED);
   return lines;

@@ -1,9 +1,10 @@
 /** Adds the findings, progress and positions to `status.follow`, within the limits of its schema. */
 import { describeSource } from '#api/follow/spec.ts';
-import { FOLLOW_LIMITS, UNKNOWN_FENCE } from '#api/follow/status.ts';
+import { FOLLOW_LIMITS, NO_ROOM, UNKNOWN_FENCE } from '#api/follow/status.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
 import type { Problem, ReplicatorStatus, StreamStatus } from '#protocol/replicator/status.ts';
 import type { FollowingState } from '#storage/following/state.ts';
+import { whyNoRoom } from './blockers.ts';
 import { hasAllStates, replicatorOf, statesOf } from './inputs.ts';
 import type { FollowInputs } from './inputs.ts';
 import { isSeeding } from './seeding.ts';
@@ -28,7 +29,7 @@ export function withReport(inputs: FollowInputs, status: FollowStatus): FollowSt
   } = status;
   const fence =
     replicator === null ? (knownFence ?? assumedFence(inputs, status)) : replicator.fence;
-  return {
+  return withRoomWarning(inputs, {
     ...kept,
     ...(spec.follow === undefined ? {} : { source: describeSource(spec.follow) }),
     ...(fence === undefined ? {} : { fence: clipped(fence) }),
@@ -36,7 +37,23 @@ export function withReport(inputs: FollowInputs, status: FollowStatus): FollowSt
     ...progressOf(replicator, status),
     ...positionsOf(inputs, status),
     ...stopReasonOf(inputs, status),
-  };
+  });
+}
+
+/** A forced promotion proceeds without room. The warning outlasts it, because eviction then removes the cause. */
+function withRoomWarning(inputs: FollowInputs, status: FollowStatus): FollowStatus {
+  if (!['following', 'stopped', 'promoting'].includes(status.phase)) return status;
+  const why = whyNoRoom(inputs);
+  const others = status.findings?.filter(({ code }) => code !== NO_ROOM);
+  if (why !== '') {
+    const message = `at the promotion, ${why}`;
+    const kept = (others ?? []).slice(0, FOLLOW_LIMITS.findings - 1);
+    return { ...status, findings: [...kept, { severity: 'warning', code: NO_ROOM, message }] };
+  }
+  const hasRoom =
+    inputs.previous?.follow?.phase !== 'promoting' &&
+    inputs.shards.every(({ primary }) => primary !== undefined);
+  return hasRoom && others !== undefined ? { ...status, findings: others } : status;
 }
 
 /** A replicator that is silent at the end of a failed promotion may have set a fence that it never reported. */

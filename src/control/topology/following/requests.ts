@@ -74,7 +74,7 @@ export function promote(
   if (argument === FENCE && inputs.spec.follow?.redis === undefined)
     return refused('only a Redis source can be fenced; demote a Holdfast source instead');
   const noRoom = whyNoRoom(inputs);
-  if (noRoom !== '') return refused(noRoom);
+  if (noRoom !== '') return refused(`${noRoom}, or force the promotion`);
   return awaitCutover(inputs, status, token, argument === FENCE);
 }
 

@@ -190,6 +190,24 @@ describe('a promotion', () => {
     },
   );
 
+  test.each([0, 1, 2, 3])(
+    'by force keeps the warning of evictions if the memory falls after %i reconciles',
+    (reconciles) => {
+      const cluster = new FollowingCluster(1);
+      const warnings = () =>
+        cluster.settle().status.follow?.findings?.map(({ message }) => message);
+      const expected = [expect.stringContaining('shard 0001 would evict keys')];
+      cluster.spec = { parameters: { 'maxmemory-policy': 'allkeys-lru' } };
+      cluster.fill = { memoryBytes: 2 ** 26, maxmemoryBytes: 2 ** 25 };
+      expect(warnings()).toEqual(expected);
+      cluster.request('promote', 'force@1').cutover = READY;
+      for (let at = 0; at < reconciles; at++) cluster.reconcile();
+      cluster.fill = { memoryBytes: 2 ** 25, maxmemoryBytes: 2 ** 25 };
+      expect(warnings()).toEqual(reconciles === 0 ? [] : expected);
+      expect(cluster.readOnlyShards()).toBe(0);
+    },
+  );
+
   test('waits until the memory of every primary is known', () => {
     const cluster = new FollowingCluster(1).request('promote', '@1');
     cluster.fill = null;
