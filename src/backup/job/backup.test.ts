@@ -201,6 +201,31 @@ test('no checkpoint is requested while slots migrate', async () => {
   expect([one.cuts, other.cuts]).toEqual([1, 1]);
 });
 
+test.each([2, 3, 4, 5])(
+  'a shard without slots may be removed at its status request %i',
+  async (removedAt) => {
+    const { one, other } = pair();
+    one.moves = { ...STILL, slotsToGo: 8192 };
+    let polls = 0;
+    one.beforeStatus = () => {
+      if (++polls === 1) return;
+      Object.assign(one, { slots: [], moves: STILL });
+      other.slots = [[0, 16383]];
+      if (polls >= removedAt) throw new NodeClientError('Unreachable', 'removed');
+    };
+    expect((await backup([one, other])).parts).toMatchObject([{ slots: [[0, 16383]] }]);
+  },
+);
+
+test('a shard that receives its first slots just before the checkpoints is in the backup', async () => {
+  const [empty, full] = [new Member([]), new Member([[0, 16383]])];
+  let polls = 0;
+  full.beforeStatus = () => {
+    if (++polls === 2) [empty.slots, full.slots] = AFTER;
+  };
+  expect((await backup([empty, full])).parts.map(({ slots }) => slots)).toEqual(AFTER);
+});
+
 test('if a snapshot is deleted before it is read and slots have migrated, both shards get new checkpoints', async () => {
   const { one, other, move } = pair();
   let isGone = false;
@@ -220,7 +245,7 @@ test('the backup fails and names the slot if the snapshots never cover all slots
   const sources = [new Member([[0, 8191]]), new Member([[8193, 16383]])].map(
     (member, at) => new ShardSource({ name: `000${at + 1}`, slots: [], members: [] }, [member]),
   );
-  await expect(cutShards(sources, [], { restMs: 0, fitMs: 0 })).rejects.toMatchObject({
+  await expect(cutShards(sources, false, [], { restMs: 0, fitMs: 0 })).rejects.toMatchObject({
     code: 'SlotsMove',
     message: expect.stringContaining('slot 8192 is in no part'),
   });

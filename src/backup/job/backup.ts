@@ -75,7 +75,7 @@ async function transferShards(
   includesSlotless: boolean,
 ): Promise<readonly Transferred[]> {
   const transferred = new Map<Cut, Transferred>();
-  let cuts = await cutShards(sources);
+  let cuts = await cutShards(sources, includesSlotless);
   for (let round = 1; ; round++) {
     const runId = randomBytes(6).toString('hex');
     // Later rounds report no progress, which keeps slot migration paused until the end. One more round is then enough.
@@ -98,7 +98,7 @@ async function transferShards(
       throw new BackupJobError('SlotsMove', `backup failed because ${why}: ${wrong}`);
     }
     emit({ type: 'progress', doneBytes: 0, totalBytes: 0 });
-    cuts = await cutShards(sources, cuts);
+    cuts = await cutShards(sources, includesSlotless, cuts);
   }
 }
 

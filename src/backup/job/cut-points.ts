@@ -25,26 +25,32 @@ export interface CutTimeouts {
 const DEFAULT_TIMEOUTS: CutTimeouts = { restMs: 60_000, fitMs: 180_000 };
 const POLL_INTERVAL_MS = 500;
 
-/** @param before cuts from an earlier, inconsistent round. A cut is reused if its shard still owns the same slots. */
+/**
+ * @param includesSlotless also cuts the shards that own no slots. A scale-in may remove their members at any time.
+ * @param before cuts from an earlier, inconsistent round. A cut is reused if its shard still owns the same slots.
+ */
 export async function cutShards(
   sources: readonly ShardSource[],
+  includesSlotless: boolean,
   before: readonly Cut[] = [],
   { restMs, fitMs }: CutTimeouts = DEFAULT_TIMEOUTS,
 ): Promise<readonly Cut[]> {
   const deadlineMs = performance.now() + fitMs;
   for (let cuts = before; ; await sleep(POLL_INTERVAL_MS)) {
     const states = await statesAfterMigrations(sources, restMs);
+    const all = sources.map((source, i) => ({ source, slots: states[i].slots }));
+    // An unreachable shard has no slots either, and is awaited unless the others own all of them.
+    const needsAll = includesSlotless || coverageErrorOf(all) !== '';
+    const needed = all.filter(({ slots }) => needsAll || slots.length > 0);
     cuts = await Promise.all(
-      sources.map(async (source, i) => {
-        const cut = cuts.at(i);
-        if (cut !== undefined && String(cut.slots) === String(states[i].slots)) return cut;
+      needed.map(async ({ source, slots }) => {
+        const cut = cuts.find((one) => one.source === source);
+        if (cut !== undefined && String(cut.slots) === String(slots)) return cut;
         const index = await source.cut();
         return { source, index, slots: await source.slotsAt(index) };
       }),
     );
-    const wrong = slotCoverageError(
-      cuts.map(({ source, slots }) => ({ shard: source.name, slots })),
-    );
+    const wrong = coverageErrorOf(cuts);
     if (wrong === '') return cuts;
     if (performance.now() > deadlineMs) {
       const why = `the shards' snapshots did not cover every slot exactly once within ${fitMs / 1000} s`;
@@ -52,6 +58,10 @@ export async function cutShards(
       throw new BackupJobError('SlotsMove', `backup failed because ${why}: ${wrong}; ${hint}`);
     }
   }
+}
+
+function coverageErrorOf(shards: readonly Omit<Cut, 'index'>[]): string {
+  return slotCoverageError(shards.map(({ source, slots }) => ({ shard: source.name, slots })));
 }
 
 async function statesAfterMigrations(
