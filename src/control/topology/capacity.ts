@@ -11,6 +11,7 @@ export type Fill = Pick<
   | 'reservedBytes'
   | 'captures'
   | 'maxmemoryBytes'
+  | 'maxmemoryPolicy'
   | 'maxResidentBytes'
   | 'ineligibleBytes'
   | 'measuredIneligibleBytes'
@@ -62,9 +63,13 @@ export function whyTooSmall(members: readonly Fill[], maxmemoryBytes: number): s
   return `a shard has ${mib(used)} of data, and a member would have room for ${mib(capacity)} (${ofIt})`;
 }
 
-/** Returns why a following shard would evict keys or lack room for its change captures once promoted, or ''. */
-export function whyTooFullToPromote(primary: Fill, evicts: boolean): string {
-  const { memoryBytes, reservedBytes = 0, maxmemoryBytes } = primary;
+/**
+ * Returns why a following shard would evict keys or lack room for its change captures once promoted, or ''.
+ * @param policy the specified `maxmemory-policy`, which the primary may not have applied yet.
+ */
+export function whyTooFullToPromote(primary: Fill, policy = 'noeviction'): string {
+  const { memoryBytes, reservedBytes = 0, maxmemoryBytes, maxmemoryPolicy = policy } = primary;
+  const evicts = policy !== 'noeviction' || maxmemoryPolicy !== 'noeviction';
   const fits = maxmemoryBytes === 0 || takenBytes(primary) <= maxmemoryBytes + LAST_WRITE_BYTES;
   if (fits || (reservedBytes === 0 && !evicts)) return '';
   const reserved = reservedBytes > 0 ? `, change captures reserve ${mib(reservedBytes)} more` : '';

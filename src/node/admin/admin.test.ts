@@ -48,6 +48,7 @@ const STATUS: MemberStatus = {
   isBuildingIndexes: false,
   reservedBytes: 0,
   searchIndexBytes: 0,
+  maxmemoryPolicy: 'noeviction',
   maxmemoryBytes: 0,
   maxResidentBytes: 0,
   ineligibleBytes: 0,

@@ -168,6 +168,7 @@ export class MemberAdmin implements AdminHandler {
       isBuildingIndexes: member?.host.search.isBuildingIndexes ?? false,
       searchIndexBytes: member?.keyspace.searchIndexBytes ?? 0,
       maxmemoryBytes: node.maxmemoryBytes,
+      maxmemoryPolicy: member?.host.settings.get('maxmemory-policy') ?? 'noeviction',
       maxResidentBytes: tier?.limitBytes ?? 0,
       measuredIneligibleBytes: tier?.ineligibleBytes ?? 0,
       ineligibleBytes:

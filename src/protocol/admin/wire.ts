@@ -86,6 +86,8 @@ export interface MemberStatus {
   /** The part of {@link memoryBytes} that search indexes take. Earlier versions omit this field. */
   readonly searchIndexBytes?: number;
   readonly maxmemoryBytes: number;
+  /** The applied `maxmemory-policy`. Earlier versions omit this field. */
+  readonly maxmemoryPolicy?: string;
   /**
    * The limit on the data in memory, after the tier's buffers; 0 without data tiering. Versions that lack data tiering
    * omit this field.

@@ -35,10 +35,10 @@ function whyNoSource({ follow, backups }: MemoryClusterSpec): string {
 
 /** Eviction and change captures begin at the promotion. Returns '' if every shard has room for that. */
 export function whyNoRoom({ spec, shards, observed }: FollowInputs): string {
-  const evicts = (spec.parameters['maxmemory-policy'] ?? 'noeviction') !== 'noeviction';
+  const policy = spec.parameters['maxmemory-policy'];
   for (const { name, primary } of shards) {
     const fill = observed.fills?.get(name) ?? primary?.status;
-    const why = fill === undefined ? '' : whyTooFullToPromote(fill, evicts);
+    const why = fill === undefined ? '' : whyTooFullToPromote(fill, policy);
     if (why !== '') return `shard ${name} ${why}`;
   }
   return '';

@@ -208,6 +208,18 @@ describe('a promotion', () => {
     },
   );
 
+  test.each([
+    ['noeviction', 'allkeys-lru'],
+    ['allkeys-lru', 'noeviction'],
+  ])('is refused without room if %s is specified and %s is applied', (policy, maxmemoryPolicy) => {
+    const cluster = new FollowingCluster(1).request('promote', '@1');
+    cluster.spec = { parameters: { 'maxmemory-policy': policy } };
+    cluster.fill = { memoryBytes: 2 ** 26, maxmemoryBytes: 2 ** 25, maxmemoryPolicy };
+    cluster.cutover = READY;
+    cluster.settle();
+    expect(cluster.result('promote')).toContain('would evict keys');
+  });
+
   test('waits until the memory of every primary is known', () => {
     const cluster = new FollowingCluster(1).request('promote', '@1');
     cluster.fill = null;
