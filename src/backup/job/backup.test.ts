@@ -123,7 +123,7 @@ function pair() {
   return { one, other, move };
 }
 
-const AFTER = [[[0, 4999]], [[5000, 16383]]];
+const AFTER: SlotRange[][] = [[[0, 4999]], [[5000, 16383]]];
 
 async function backup(members: readonly Member[]): Promise<Manifest> {
   const path = mkdtempSync(join(tmpdir(), 'holdfast-backup-'));
