@@ -475,14 +475,17 @@ export class LocalCluster {
    */
   async ready(): Promise<void> {
     const { onEvent } = this.#options;
-    const readyWithinMs = this.#readyWithinMs();
-    let deadlineMs = performance.now() + readyWithinMs;
+    let readyWithinMs = 0;
+    let sinceMs = performance.now();
     for (;;) {
       const waiting = (await this.#reconcile()).missing.join('; ');
       if (waiting === '' || this.#stopping) return;
       onEvent?.({ type: 'waiting', why: waiting });
-      if (this.following.isCopying) deadlineMs = performance.now() + readyWithinMs;
-      if (performance.now() > deadlineMs) {
+      if (this.following.isCopying) sinceMs = performance.now();
+      const waitedMs = performance.now() - sinceMs;
+      // An initial copy adds files during the wait.
+      if (waitedMs > readyWithinMs) readyWithinMs = this.#readyWithinMs();
+      if (waitedMs > readyWithinMs) {
         const message = `not ready after ${readyWithinMs} ms (see ${this.#files.root}/*/node.log): ${waiting}`;
         throw new LocalClusterError('NOT_READY', message);
       }

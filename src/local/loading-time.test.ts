@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { loadingTimeMs } from './loading-time.ts';
 
-test('members get 30 seconds for each whole GiB of their files', () => {
+test('members get time in proportion to the size of their files', () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-loading-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const times = ['a', 'b', 'c'].map((member) => {
@@ -14,6 +14,6 @@ test('members get 30 seconds for each whole GiB of their files', () => {
     truncateSync(file, 0.75 * 2 ** 30);
     return loadingTimeMs(folder);
   });
-  expect(times).toEqual([0, 30_000, 60_000]);
+  expect(times).toEqual([230_400, 460_800, 691_200]);
   expect(loadingTimeMs(join(folder, 'missing'))).toBe(0);
 });

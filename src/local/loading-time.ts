@@ -2,12 +2,12 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Several times the usual time, because all members load on one machine. */
-const MS_PER_GIB = 30_000;
+/** Allows for small keys, data tiering and a busy machine, on which all members load at once. */
+const MS_PER_MIB = 300;
 
-/** Returns the time for each whole GiB in `folder`. Members may delete files meanwhile. */
+/** Returns the time for each whole MiB in `folder`. Members may delete files meanwhile. */
 export function loadingTimeMs(folder: string): number {
-  return Math.floor(bytesIn(folder) / 2 ** 30) * MS_PER_GIB;
+  return Math.floor(bytesIn(folder) / 2 ** 20) * MS_PER_MIB;
 }
 
 function bytesIn(path: string): number {
