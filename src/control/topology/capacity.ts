@@ -80,6 +80,13 @@ export function whyTooFullToPromote(primary: Fill, policy = 'noeviction'): strin
   );
 }
 
+/** Returns true if the primary lacks a specified setting that would reduce the evictions at its promotion. */
+export function lacksRemedy(primary: Fill, captureBytes: number, policy = 'noeviction'): boolean {
+  const { maxmemoryPolicy = policy } = primary;
+  if (maxmemoryPolicy === 'noeviction' || whyTooFullToPromote(primary, policy) === '') return false;
+  return policy === 'noeviction' || captureBytes < reservationOf(primary);
+}
+
 /**
  * Returns the recommended number of shards of the current size. The result is stable under small changes of the data,
  * and after scaling to it.

@@ -3,8 +3,9 @@ import { hasLocation } from '#api/backups.ts';
 import { archiveLocation } from '#api/follow/spec.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
+import { parseQuantity } from '#api/schema/quantity.ts';
 import { truncatedList } from '#api/truncated-list.ts';
-import { whyTooFullToPromote } from '#control/topology/capacity.ts';
+import { type Fill, lacksRemedy, whyTooFullToPromote } from '#control/topology/capacity.ts';
 import type { FollowInputs } from './inputs.ts';
 
 export interface Blocker {
@@ -34,14 +35,33 @@ function whyNoSource({ follow, backups }: MemoryClusterSpec): string {
 }
 
 /** Eviction and change captures begin at the promotion. Returns '' if every shard has room for that. */
-export function whyNoRoom({ spec, shards, observed }: FollowInputs): string {
-  const policy = spec.parameters['maxmemory-policy'];
-  for (const { name, primary } of shards) {
-    const fill = observed.fills?.get(name) ?? primary?.status;
-    const why = fill === undefined ? '' : whyTooFullToPromote(fill, policy);
+export function whyNoRoom(inputs: FollowInputs): string {
+  for (const [name, fill] of fillsOf(inputs)) {
+    const why = whyTooFullToPromote(fill, inputs.spec.parameters['maxmemory-policy']);
     if (why !== '') return `shard ${name} ${why}`;
   }
   return '';
+}
+
+/** Returns '' unless a promotion now would evict keys that the specified settings keep. */
+export function whyRemedyIsPending(inputs: FollowInputs): string {
+  const { changeCaptures, parameters } = inputs.spec;
+  const bytes = changeCaptures.reduce(
+    (sum, one) => sum + Math.ceil(parseQuantity(one.maxBytes) ?? 0),
+    0,
+  );
+  for (const [name, fill] of fillsOf(inputs)) {
+    if (lacksRemedy(fill, bytes, parameters['maxmemory-policy']))
+      return `shard ${name} would evict keys, because it has not applied the change of maxmemory-policy or spec.changeCaptures`;
+  }
+  return '';
+}
+
+function fillsOf({ shards, observed }: FollowInputs): (readonly [shard: string, fill: Fill])[] {
+  return shards.flatMap(({ name, primary }) => {
+    const fill = observed.fills?.get(name) ?? primary?.status;
+    return fill === undefined ? [] : [[name, fill] as const];
+  });
 }
 
 /** Returns '' if a writable cluster can begin a switchover. */

@@ -7,7 +7,7 @@ import type { FollowStatus } from '#api/follow/status.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import type { CutoverCheck } from '#protocol/replicator/status.ts';
 import type { CutoverStep } from '#protocol/replicator/status.ts';
-import { blockerOf, whyNoRoom, whyNotDemotable } from './blockers.ts';
+import { blockerOf, whyNoRoom, whyNotDemotable, whyRemedyIsPending } from './blockers.ts';
 import { formedShards, isUnpromoted, replicatorOf, statesOf } from './inputs.ts';
 import type { FollowCommand, FollowInputs } from './inputs.ts';
 import { clipped } from './report.ts';
@@ -19,6 +19,8 @@ type Request = NonNullable<FollowStatus['request']>;
 const CONSULTING = 'checking that the other cluster of a switchover is not writable';
 /** Longer than the replicator needs to give up on the store and on the source. */
 const FORCE_WAIT_MS = 40_000;
+/** Longer than local mode needs to read a saved manifest, and the operator to see a changed ParameterGroup. */
+const SPEC_WAIT_MS = 5000;
 
 export interface RequestStep {
   readonly status: FollowStatus | undefined;
@@ -88,6 +90,12 @@ function force(inputs: FollowInputs, status: FollowStatus, token: string): Reque
   const check = cutoverOf(inputs, status);
   const decision = check?.request === token ? check : null;
   if (decision?.result === 'refused') return { status, refusal: decision.message };
+  const waitingFor = whyAwaitSettings(inputs, request);
+  if (waitingFor !== '') {
+    const waiting = { ...request, waitingFor };
+    if (hasExpired(request, now)) return { status, refusal: timedOut(waiting) };
+    return { status: { ...status, request: waiting } };
+  }
   // A demotion that waits for a resharding has no replicator, and has published no token.
   const mayHaveRecord =
     spec.follow?.redis === undefined && !(status.phase === 'demoting' && inputs.isResharding);
@@ -107,6 +115,14 @@ function force(inputs: FollowInputs, status: FollowStatus, token: string): Reque
   return {
     status: { ...status, phase: 'promoting', promotion, ...(unverified && { unverified }) },
   };
+}
+
+/** Users react to the warning about memory by changing the spec, and the promotion must not overtake that change. */
+function whyAwaitSettings(inputs: FollowInputs, { time }: Request): string {
+  const isRecent = Math.abs(Date.parse(inputs.now) - Date.parse(time)) < SPEC_WAIT_MS;
+  return isRecent && whyNoRoom(inputs) !== ''
+    ? 'checking for changed settings, because a shard is full'
+    : whyRemedyIsPending(inputs);
 }
 
 function promotionRequest({ now }: FollowInputs, status: FollowStatus, token: string): Request {

@@ -186,6 +186,8 @@ describe('a promotion', () => {
       expect(cluster.readOnlyShards()).toBe(refusal === '' ? 0 : 2);
       cluster.cutover = { ...READY, request: '2' };
       cluster.request('promote', 'force@2').settle();
+      cluster.seconds = 5;
+      cluster.settle();
       expect(cluster.readOnlyShards()).toBe(0);
     },
   );
@@ -201,6 +203,8 @@ describe('a promotion', () => {
       cluster.fill = { memoryBytes: 2 ** 26, maxmemoryBytes: 2 ** 25 };
       expect(warnings()).toEqual(expected);
       cluster.request('promote', 'force@1').cutover = READY;
+      cluster.settle();
+      cluster.seconds = 5;
       for (let at = 0; at < reconciles; at++) cluster.reconcile();
       cluster.fill = { memoryBytes: 2 ** 25, maxmemoryBytes: 2 ** 25 };
       expect(warnings()).toEqual(reconciles === 0 ? [] : expected);
@@ -218,6 +222,42 @@ describe('a promotion', () => {
     cluster.cutover = READY;
     cluster.settle();
     expect(cluster.result('promote')).toContain('would evict keys');
+  });
+
+  describe.each([
+    ['noeviction', 16],
+    ['allkeys-lru', 4],
+  ])('by force, with a change to %s and a capture of %i MiB,', (policy, mebibytes) => {
+    const specOf = (name: string, size: number) => ({
+      parameters: { 'maxmemory-policy': name },
+      changeCaptures: [{ name: 'all', maxBytes: `${size}Mi` }],
+    });
+    const fillOf = (maxmemoryPolicy: string, size: number) => ({
+      memoryBytes: 40 << 20,
+      reservedBytes: size << 20,
+      maxmemoryBytes: 48 << 20,
+      maxmemoryPolicy,
+      captures: [{ state: 'following', definition: { maxBytes: size << 20 } }] as never,
+    });
+
+    test.each([0, 4].flatMap((seen) => [4, 5, 41, 59, 60].map((applied) => [seen, applied])))(
+      'never overtakes the change if it is seen after %i s and applied after %i s',
+      (seen, applied) => {
+        const cluster = new FollowingCluster(1).request('promote', 'force@1');
+        cluster.fill = fillOf('allkeys-lru', 16);
+        cluster.cutover = READY;
+        for (const seconds of [0, seen, applied]) {
+          cluster.seconds = seconds;
+          cluster.spec = seconds < seen ? specOf('allkeys-lru', 16) : specOf(policy, mebibytes);
+          expect(cluster.settle().status.follow?.phase).toBe('following');
+        }
+        cluster.fill = fillOf(policy, mebibytes);
+        cluster.seconds++;
+        cluster.settle();
+        expect(cluster.result('promote')).toMatch(applied < 60 ? /^Done/ : /has not applied/);
+        expect(cluster.readOnlyShards()).toBe(applied < 60 ? 0 : 2);
+      },
+    );
   });
 
   test('waits until the memory of every primary is known', () => {
