@@ -173,6 +173,7 @@ test('a forced promotion warns of evictions before the confirmation and in its r
   const { stdout, stderr } = await kube.runLine('promote shop --force --yes');
   expect(stderr).toContain('Warning: evicts');
   expect(stdout).toContain('Warning: evicts');
+  expect(stdout).toMatch(/^shop is promoted, but a shard is full\n/);
 });
 
 test('a repeated promotion prints the report and requests nothing', async () => {

@@ -71,7 +71,8 @@ async function runPromote(kube: Clusters, name: string, options: ParsedFlags): P
   await confirm(consequences(name, before, isForced), options);
   try {
     const after = await requestAndWait(kube, () => requestPromotion(kube, cluster, argument));
-    report(`${name} is promoted and accepts writes`, after);
+    const isFull = after.findings.some(({ code }) => code === NO_ROOM);
+    report(`${name} is promoted${isFull ? ', but a shard is full' : ' and accepts writes'}`, after);
   } catch (error) {
     if (isRedis && (argument === '' || argument === FENCE))
       process.stderr.write(`${await describeFence(kube, name)}\n`);
