@@ -52,7 +52,7 @@ export async function contentsOf(
   for (const port of ports) {
     await withClient(port, password, async (client) => {
       for await (const keys of client.scanStream({ count: BATCH }) as AsyncIterable<string[]>) {
-        const states = await Promise.all(keys.map((key) => stateOf(client, key)));
+        const states = await statesOf(client, keys);
         for (const [at, state] of states.entries()) {
           const digest = createHash('sha1').update(JSON.stringify(state)).digest('base64');
           if (state !== null) contents.set(keys[at], digest);
@@ -64,9 +64,19 @@ export async function contentsOf(
 }
 
 /** Returns null for a key that has expired. */
-async function stateOf(client: Redis, key: string): Promise<unknown[] | null> {
-  const [type, expiresAtMs] = await Promise.all([client.type(key), client.pexpiretime(key)]);
-  return type === 'none' ? null : [type, expiresAtMs, await valueOf(client, key, type)];
+async function statesOf(client: Redis, keys: readonly string[]): Promise<(unknown[] | null)[]> {
+  // One system call for each command would take minutes for a million keys.
+  const pipelined = <T>(send: (key: string, at: number) => Promise<T>): Promise<T[]> => {
+    client.stream.cork();
+    const replies = keys.map(send);
+    client.stream.uncork();
+    return Promise.all(replies);
+  };
+  const heads = await pipelined((key) => Promise.all([client.type(key), client.pexpiretime(key)]));
+  return await pipelined(async (key, at) => {
+    const [type, expiresAtMs] = heads[at];
+    return type === 'none' ? null : [type, expiresAtMs, await valueOf(client, key, type)];
+  });
 }
 
 async function valueOf(client: Redis, key: string, type: string): Promise<unknown> {
