@@ -44,8 +44,11 @@ class Migration {
   /** The current primaries of the source. */
   readonly #ports: number[];
   readonly #writers: Writer[];
+  readonly #patience: typeof PATIENTLY;
 
-  private constructor(source: TestSource, random: Prng) {
+  private constructor(source: TestSource, random: Prng, keys: number) {
+    // A killed member reloads its keys.
+    this.#patience = { ...PATIENTLY, timeout: PATIENTLY.timeout + keys / 4 };
     this.source = source;
     this.#random = random;
     this.#ports = source.primaries.map(({ port }) => port);
@@ -73,7 +76,7 @@ class Migration {
     onTestFinished(() => source.stop());
     for (const [at, { port }] of source.primaries.entries())
       await fill(port, PASSWORD, TAGS[at], Math.ceil(keys / source.primaries.length));
-    const migration = new Migration(source, random);
+    const migration = new Migration(source, random, keys);
     const { target } = migration;
     const interruptCopy = async (): Promise<void> => {
       await vi.waitUntil(
@@ -87,7 +90,7 @@ class Migration {
   }
 
   caughtUp(): Promise<void> {
-    return untilReplicated(this.target, this.#writers);
+    return untilReplicated(this.target, this.#writers, this.#patience);
   }
 
   /** Some faults follow each other without a recovery in between. */
@@ -102,7 +105,7 @@ class Migration {
     const kind = this.#random.below(3);
     if (kind === 0) return await killReplicator(this.target);
     if (kind === 1) return await this.#dropLinks();
-    const primaries = await primariesOf(this.target);
+    const primaries = await primariesOf(this.target, this.#patience);
     this.target.kill(primaries[this.#random.below(primaries.length)], 'SIGKILL');
   }
 

@@ -28,10 +28,10 @@ export function specFor({ config: { host, port }, sentinel }: TestSource): Sourc
   return { ...shape, numReplicasPerShard: 1, follow: { redis } };
 }
 
-export function primariesOf(target: LocalCluster): Promise<string[]> {
+export function primariesOf(target: LocalCluster, patience = PATIENTLY): Promise<string[]> {
   const shards = new Set(target.members().map(({ shard }) => shard));
   return Promise.all(
-    [...shards].map((shard) => vi.waitUntil(() => target.primaryOf(shard), PATIENTLY)),
+    [...shards].map((shard) => vi.waitUntil(() => target.primaryOf(shard), patience)),
   );
 }
 
@@ -39,6 +39,7 @@ export function primariesOf(target: LocalCluster): Promise<string[]> {
 export async function untilReplicated(
   target: LocalCluster,
   writers: readonly Writer[],
+  patience = PATIENTLY,
 ): Promise<void> {
   const goals = writers.map(({ rounds }) => rounds + 20);
   await vi.waitUntil(() => writers.every(({ rounds }, at) => rounds >= goals[at]), PATIENTLY);
@@ -46,7 +47,9 @@ export async function untilReplicated(
   await vi.waitUntil(
     async () => {
       expect(target.following.status?.stopReason).toBeUndefined();
-      const reads = (await primariesOf(target)).map((name) => target.clientOf(name).following());
+      const reads = (await primariesOf(target, patience)).map((name) =>
+        target.clientOf(name).following(),
+      );
       const states = await Promise.all(reads).catch(() => null);
       return states?.every(({ positions }) =>
         Object.values(positions).every(
@@ -54,7 +57,7 @@ export async function untilReplicated(
         ),
       );
     },
-    { ...PATIENTLY, interval: 100 },
+    { ...patience, interval: 100 },
   );
 }
 

@@ -13,8 +13,7 @@ import { parseManifests } from '#local/manifest/manifest.ts';
 import { RedisConnection } from '../../conformance/redis-server.ts';
 
 export const IS_FULL = process.env['FOLLOW_FULL'] === '1';
-/** In the full run, a killed member reloads half a million keys. */
-export const PATIENTLY = { timeout: IS_FULL ? 300_000 : 60_000, interval: 25 };
+export const PATIENTLY = { timeout: 60_000, interval: 25 };
 export const PASSWORD = 'password-of-the-source';
 export const SECRET = {
   apiVersion: 'v1',
