@@ -1,7 +1,7 @@
 /** Evaluates the condition `Following`. */
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
-import { blockerOf } from './blockers.ts';
+import { blockerOf, whyRemedyIsPending } from './blockers.ts';
 import { type FollowInputs, replicatorOf } from './inputs.ts';
 import { clipped } from './report.ts';
 
@@ -46,7 +46,10 @@ function evaluate(inputs: FollowInputs, status: FollowStatus | undefined): Evalu
   }
   if (status.phase === 'promoted') return evaluatePromoted(status);
   if (status.phase === 'promoting')
-    return ['Promoting', 'the primary of each shard is being made writable'];
+    return [
+      'Promoting',
+      whyRemedyIsPending(inputs) || 'the primary of each shard is being made writable',
+    ];
   return faultOf(inputs, status) ?? progressOf(status);
 }
 

@@ -6,7 +6,7 @@
 import type { FollowStatus } from '#api/follow/status.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import type { ReplicatorConfig, Stage } from '#protocol/replicator/config.ts';
-import { blockerOf } from './blockers.ts';
+import { blockerOf, whyRemedyIsPending } from './blockers.ts';
 import { type FollowCondition, followCondition } from './condition.ts';
 import { formedShards, hasAllStates, isUnpromoted, replicatorOf, statesOf } from './inputs.ts';
 import type { FollowInputs } from './inputs.ts';
@@ -139,6 +139,8 @@ function shardsToPromote(inputs: FollowInputs, status: FollowStatus): readonly S
   // replicator has completed meanwhile.
   if (isAbandoned(inputs, status)) return hasAllStates(inputs) ? formedShards(inputs) : [];
   if (status.phase !== 'promoting' || inputs.previous?.follow?.phase !== 'promoting') return [];
+  // A shard that had no primary when the promotion began has not been checked.
+  if (whyRemedyIsPending(inputs) !== '') return [];
   return formedShards(inputs).filter(({ name }) => {
     const state = inputs.observed.states.get(name);
     return state?.epoch !== status.epoch || state.isFollowing;

@@ -2,7 +2,7 @@
  * Handles the commands `promote` and `demote`. A request that cannot begin in time is refused, because it would
  * otherwise run unexpectedly once it becomes possible.
  */
-import { FENCE, FORCE, NO_FENCE, REQUEST_TIMEOUT_MS } from '#api/follow/status.ts';
+import { FENCE, FORCE, NO_FENCE, NO_ROOM, REQUEST_TIMEOUT_MS } from '#api/follow/status.ts';
 import type { FollowStatus } from '#api/follow/status.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import type { CutoverCheck } from '#protocol/replicator/status.ts';
@@ -90,7 +90,7 @@ function force(inputs: FollowInputs, status: FollowStatus, token: string): Reque
   const check = cutoverOf(inputs, status);
   const decision = check?.request === token ? check : null;
   if (decision?.result === 'refused') return { status, refusal: decision.message };
-  const waitingFor = whyAwaitSettings(inputs, request);
+  const waitingFor = whyAwaitSettings(inputs, status, request);
   if (waitingFor !== '') {
     const waiting = { ...request, waitingFor };
     if (hasExpired(request, now)) return { status, refusal: timedOut(waiting) };
@@ -118,9 +118,14 @@ function force(inputs: FollowInputs, status: FollowStatus, token: string): Reque
 }
 
 /** Users react to the warning about memory by changing the spec, and the promotion must not overtake that change. */
-function whyAwaitSettings(inputs: FollowInputs, { time }: Request): string {
+function whyAwaitSettings(
+  inputs: FollowInputs,
+  { findings = [] }: FollowStatus,
+  { time }: Request,
+): string {
   const isRecent = Math.abs(Date.parse(inputs.now) - Date.parse(time)) < SPEC_WAIT_MS;
-  return isRecent && whyNoRoom(inputs) !== ''
+  const wasFull = findings.some(({ code }) => code === NO_ROOM);
+  return isRecent && (wasFull || whyNoRoom(inputs) !== '')
     ? 'checking for changed settings, because a shard is full'
     : whyRemedyIsPending(inputs);
 }

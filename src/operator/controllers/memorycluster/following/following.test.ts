@@ -240,6 +240,20 @@ describe('a promotion', () => {
       captures: [{ state: 'following', definition: { maxBytes: size << 20 } }] as never,
     });
 
+    test('also waits for a primary that returns after the promotion has begun', () => {
+      const cluster = new FollowingCluster(1).request('promote', 'force@1');
+      cluster.spec = specOf(policy, mebibytes);
+      cluster.fill = null;
+      cluster.cutover = READY;
+      expect(cluster.reconcile().status.follow?.phase).toBe('promoting');
+      cluster.fill = fillOf('allkeys-lru', 16);
+      expect(JSON.stringify(cluster.settle().status.conditions)).toContain('has not applied');
+      expect(cluster.readOnlyShards()).toBe(2);
+      cluster.fill = fillOf(policy, mebibytes);
+      cluster.settle();
+      expect(cluster.readOnlyShards()).toBe(0);
+    });
+
     test.each([0, 4].flatMap((seen) => [4, 5, 41, 59, 60].map((applied) => [seen, applied])))(
       'never overtakes the change if it is seen after %i s and applied after %i s',
       (seen, applied) => {
