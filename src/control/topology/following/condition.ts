@@ -55,7 +55,7 @@ function evaluate(inputs: FollowInputs, status: FollowStatus | undefined): Evalu
 
 function evaluatePromoted({ split, unverified, source = 'the source' }: FollowStatus): Evaluation {
   if (split !== undefined) return ['SplitBrain', split];
-  if (unverified !== true) return ['Promoted', 'the cluster accepts writes'];
+  if (unverified !== true) return ['Promoted', 'the cluster is no longer read-only'];
   const cause = 'the archiver has not checked the switchover record since the forced promotion';
   return ['PromotionUnverified', `the cluster accepts writes, and ${source} may too: ${cause}`];
 }
