@@ -50,8 +50,10 @@ export async function restoreStatus(applier: Applier, object: KubeObject): Promi
   if (note === undefined) return false;
   const { name, namespace = '', uid = '' } = object.metadata;
   const spec = { verify: true, ...(note.namespace !== namespace && { deletionPolicy: 'Retain' }) };
+  // The annotation is written before the complete status, and a stale cache or a crash can separate the two.
+  const isCompleting = note.namespace === namespace && stringAt(object, 'status', 'phase') !== '';
   await applier.patchStatus(
-    await applier.patchSpec('Snapshot', namespace, { name, uid }, spec),
+    isCompleting ? object : await applier.patchSpec('Snapshot', namespace, { name, uid }, spec),
     note.status,
   );
   return true;

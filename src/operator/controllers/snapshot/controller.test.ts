@@ -175,6 +175,22 @@ test('the backup job gets its task and its own short-lived certificate', async (
   });
 });
 
+test.each([
+  ['lost', true],
+  ['incomplete', undefined],
+])('a status that is %s is rebuilt from the annotation, with verify: %s', async (state, verify) => {
+  await reconcile();
+  const creating = at('Snapshot', 'monday')?.['status'];
+  pod('pod-1', ended(0, 'Completed', JSON.stringify(REPORT)));
+  writeLog(JSON.stringify(REPORT));
+  await reconcile();
+  const status = state === 'lost' ? undefined : creating;
+  put('Snapshot', { ...(at('Snapshot', 'monday') as KubeObject), status });
+  await reconcile();
+  expect(fieldAt(at('Snapshot', 'monday'), 'status', 'manifest')).toBe(REPORT.object);
+  expect(fieldAt(at('Snapshot', 'monday'), 'spec', 'verify')).toBe(verify);
+});
+
 test("a cluster without a backup location uses the operator's default", async () => {
   const observed = serving();
   put('MemoryCluster', { ...observed.object, status: plan(observed, NOW).status });
