@@ -187,6 +187,25 @@ test('a mount failure is reported only if it persists', async () => {
   });
 });
 
+test.each([
+  ['scheduled late', 'new', ''],
+  ['replaced', 'old', 'node-a'],
+])('a pod that is %s has the whole time to mount its volumes', async (_, firstUid, firstNode) => {
+  warn('one', 'Unable to attach or mount volumes', '2026-01-01T00:00:00.000000Z');
+  const members = [...running().members.values()].map((one) => ({ ...one, status: null }));
+  const find = (uid: string, nodeName: string) => {
+    const metadata = { name: 'shop-0001-001-0', uid };
+    const pod = { ...waiting('ContainerCreating', ''), metadata, spec: { nodeName } };
+    const pods = new Map([[metadata.name, pod]]);
+    return podFailures.find(members, { cluster: 'app/shop', pods, live: new Map() });
+  };
+  await find(firstUid, firstNode);
+  for (nowMs of [MOUNTED_MS, 2 * MOUNTED_MS - 1]) expect(await find('new', 'node-a')).toEqual([]);
+  nowMs++;
+  expect(await find('new', 'node-a')).toHaveLength(1);
+  expect(server.requests[0].query.get('fieldSelector')).toContain('regarding.uid=new');
+});
+
 test('without permission to read Events, no failure is reported and no error is thrown', async () => {
   server.fault = (_, response) => {
     response.writeHead(403).end('{}');

@@ -30,8 +30,8 @@ export interface ClusterObjects {
 export class PodFailureFinder {
   readonly #warnings: Warnings;
   readonly #nowMs: () => number;
-  /** When each member stopped responding, by `namespace/cluster/member`. */
-  readonly #silentSinceMs = new Map<string, number>();
+  /** When each member stopped responding or, if later, its pod was scheduled. By `namespace/cluster/member`. */
+  readonly #silences = new Map<string, { readonly sinceMs: number; readonly placement: string }>();
 
   constructor(warnings: Warnings, nowMs: () => number = () => performance.now()) {
     this.#warnings = warnings;
@@ -48,13 +48,16 @@ export class PodFailureFinder {
     for (const { name, status } of members) {
       const key = `${objects.cluster}/${name}`;
       if (status !== null) {
-        this.#silentSinceMs.delete(key);
+        this.#silences.delete(key);
         continue;
       }
-      const sinceMs = this.#silentSinceMs.get(key) ?? nowMs;
-      this.#silentSinceMs.set(key, sinceMs);
-      if (podFailures.length === MAX_LOOKUPS) continue;
       const pod = objects.pods.get(podName(name));
+      const node = stringAt(pod, 'spec', 'nodeName');
+      const placement = node && `${node}/${stringAt(pod, 'metadata', 'uid')}`;
+      const known = this.#silences.get(key);
+      const sinceMs = known?.placement === placement ? known.sinceMs : nowMs;
+      this.#silences.set(key, { sinceMs, placement });
+      if (podFailures.length === MAX_LOOKUPS) continue;
       const podFailure =
         containerFailure(pod) ?? (await this.#ofEvents(name, pod, objects, nowMs - sinceMs));
       if (podFailure !== null) podFailures.push({ member: name, ...podFailure });
@@ -64,8 +67,8 @@ export class PodFailureFinder {
 
   /** Drops the state of a deleted cluster. */
   forget(cluster: string): void {
-    for (const key of this.#silentSinceMs.keys()) {
-      if (key.startsWith(`${cluster}/`)) this.#silentSinceMs.delete(key);
+    for (const key of this.#silences.keys()) {
+      if (key.startsWith(`${cluster}/`)) this.#silences.delete(key);
     }
   }
 
@@ -92,7 +95,12 @@ export class PodFailureFinder {
       if (message !== '') return { reason: 'VolumeUnavailable', message };
     }
     if (stringAt(pod, 'spec', 'nodeName') === '' || silentMs < MOUNTED_MS) return null;
-    const message = await this.#warnings.about('Pod', namespace, pod.metadata.name);
+    const message = await this.#warnings.about(
+      'Pod',
+      namespace,
+      pod.metadata.name,
+      pod.metadata.uid,
+    );
     return message === '' ? null : { reason: 'ContainerFailing', message };
   }
 }
