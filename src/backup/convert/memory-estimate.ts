@@ -10,6 +10,7 @@ import { SLOT_COUNT, type SlotRange } from '#base/slot.ts';
 import { keyPrefixOf } from '#protocol/capture/names.ts';
 import { blockBytes } from '#storage/data/arena.ts';
 import { SINGLE_HEADER_BYTES } from '#storage/data/json/page-map.ts';
+import { MAX_IN_LEAF, NODE_BYTES } from '#storage/data/sorted-set/score-nodes.ts';
 import { estimateTableBytes } from '#storage/data/table-segments.ts';
 import { TABLE_COUNT, tableOf } from '#storage/keyspace/databases.ts';
 import {
@@ -42,7 +43,6 @@ const STAGED_LIST = 1;
 const EXPIRY_BYTES = 12;
 /** The arena rounds a block up by at most this part. */
 const SIZE_CLASS_STEP = 1 / 8;
-const TREE_NODE_BYTES = 1024;
 /** A hash, set or sorted set within these limits is packed into one block. */
 const PACKED = { elements: 64, length: 255, bytes: 4096, headerBytes: 8 };
 /** The bytes that each element needs besides its content. */
@@ -241,7 +241,10 @@ class ValueSize {
 
   addScored(member: number): void {
     this.#addEntry(member, 0, OVERHEAD.packedScore, OVERHEAD.tableScore);
-    this.#entryBytes += this.#entries === 1 ? TREE_NODE_BYTES : OVERHEAD.scoreTree;
+    // The first split adds a leaf and a root. Later nodes are averaged over their entries.
+    if (this.#entries === 1) this.#entryBytes += NODE_BYTES;
+    else if (this.#entries === MAX_IN_LEAF + 1) this.#entryBytes += 2 * NODE_BYTES;
+    else if (this.#entries > 1.5 * MAX_IN_LEAF) this.#entryBytes += OVERHEAD.scoreTree;
   }
 
   get loadedBytes(): number {

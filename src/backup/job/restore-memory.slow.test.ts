@@ -65,30 +65,43 @@ const VARIED: typeof COMMANDS = {
   'Bloom filters': (key, value) => `BF.ADD ${key} ${value}`,
 };
 
+function expectWithinMargin(name: string, elements: number, length: number): void {
+  const host = new TestHost(undefined, ALL_COMMANDS);
+  const client = host.connect();
+  for (let at = 0; at < elements * Math.ceil(50 / elements); at++) {
+    const key = `{tag}${Math.floor(at / elements)}`;
+    for (const command of VARIED[name](key, String(at).padStart(length, 'x'), at).split(';'))
+      expect(client.send(...command.split(' '))).not.toMatch(/^-ERR/);
+  }
+  const file = fileOf(host.keyspace, { ...HEAD, formatLevel: FORMAT_LEVEL });
+  const estimate = new MemoryEstimate();
+  new SnapshotReader(null, estimate.snapshotVisitor()).push(file);
+  const { keyspace } = new Driver('replica');
+  new SnapshotReader(keyspace).push(file);
+  // The expiry heap grows by whole pages.
+  const loadedBytes = keyspace.memoryBytes - (name.includes('expir') ? 192 << 10 : 0);
+  const ratio = loadedBytes / sumOfSlots(estimate.bySlot().loaded, [[0, 16_383]]);
+  expect.soft(ratio, `${elements} elements of ${length} bytes`).toBeLessThan(ESTIMATE_MARGIN);
+  expect.soft(ratio, `${elements} elements of ${length} bytes`).toBeGreaterThan(0.7);
+}
+
 test.each(Object.keys(VARIED))(`%s of any shape stay within the margin (SEED=${SEED})`, (name) => {
   const random = new Prng(SEED);
   const upTo = (max: number) => Math.floor(max ** (random.below(1000) / 1000));
   for (let round = 0; round < scaled(6, 60); round++) {
-    const [elements, length] = [upTo(600), upTo(5000)];
-    const host = new TestHost(undefined, ALL_COMMANDS);
-    const client = host.connect();
-    for (let at = 0; at < elements * Math.ceil(50 / elements); at++) {
-      const key = `{tag}${Math.floor(at / elements)}`;
-      for (const command of VARIED[name](key, String(at).padStart(length, 'x'), at).split(';'))
-        expect(client.send(...command.split(' '))).not.toMatch(/^-ERR/);
-    }
-    const file = fileOf(host.keyspace, { ...HEAD, formatLevel: FORMAT_LEVEL });
-    const estimate = new MemoryEstimate();
-    new SnapshotReader(null, estimate.snapshotVisitor()).push(file);
-    const { keyspace } = new Driver('replica');
-    new SnapshotReader(keyspace).push(file);
-    // The expiry heap grows by whole pages.
-    const loadedBytes = keyspace.memoryBytes - (name.includes('expir') ? 192 << 10 : 0);
-    const ratio = loadedBytes / sumOfSlots(estimate.bySlot().loaded, [[0, 16_383]]);
-    expect.soft(ratio, `${elements} elements of ${length} bytes`).toBeLessThan(ESTIMATE_MARGIN);
-    expect.soft(ratio, `${elements} elements of ${length} bytes`).toBeGreaterThan(0.7);
+    expectWithinMargin(name, upTo(600), upTo(5000));
   }
 });
+
+test.each(['sets', 'hashes', 'sorted sets'])(
+  '%s stay within the margin when their nodes split',
+  (name) => {
+    for (const elements of [
+      64, 65, 84, 85, 92, 104, 168, 169, 253, 832, 833, 25_600, 26_624, 26_625,
+    ])
+      expectWithinMargin(name, elements, 1);
+  },
+);
 
 const times = (count: number, act: (at: number) => unknown): void => {
   for (let at = 0; at < count; at++) act(at);

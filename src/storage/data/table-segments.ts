@@ -47,12 +47,16 @@ function maxEntries(slots: number): number {
   return slots - (slots >> 2) + (slots >> 4);
 }
 
-/** Estimates the size of a table's segments, assuming that they all split at the same time. */
+/** Estimates the size of a table's segments. */
 export function estimateTableBytes(entries: number): number {
   if (entries === 0) return 0;
   const slots = 2 ** MIN_SLOTS_LOG;
   const doublings = Math.max(0, Math.ceil(Math.log2(entries / maxEntries(slots))));
-  return 8 * slots * 2 ** doublings;
+  const allSlots = slots * 2 ** doublings;
+  // Segments fill unevenly. The first split when the table is about 93% full, and half have split when it is full.
+  const load = entries / maxEntries(allSlots);
+  const splitShare = allSlots > 2 ** SPLIT_SLOTS_LOG ? Math.max(0, 0.5 - 7 * (1 - load)) : 0;
+  return Math.ceil(8 * allSlots * (1 + splitShare));
 }
 
 /** Inserts an entry into the segment at word `at`, which must have a free slot. */
