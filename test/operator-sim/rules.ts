@@ -79,7 +79,11 @@ export class Rules {
       const manifest = stringAt(after, 'status', 'manifest');
       if ((this.backups.get(name) ?? manifest) !== manifest)
         world.violate('O3', `Snapshot ${name} now names another backup`);
-      if (labels?.['holdfast.dev/source'] === undefined) this.backups.set(name, manifest);
+      // A lost status is rebuilt during a deletion too, because it names the backup to remove.
+      const isUnwanted =
+        isDeleted(before) && stringAt(before, 'spec', 'deletionPolicy') === 'Delete';
+      if (labels?.['holdfast.dev/source'] === undefined && !isUnwanted)
+        this.backups.set(name, manifest);
     }
     if (kind !== CLAIM && kind !== 'Pod' && kind !== 'StatefulSet') return;
     const disk = diskOf(

@@ -37,6 +37,7 @@ test.for([
   [60_300_457, 'a paused cluster loses every object with its ID, and its claims are deleted'],
   [60_304_752, 'a claim with a mistyped StorageClass is restored with its namespace'],
   [60_305_085, 'a standby gets more shards at the moment of its formation'],
+  [296_390_628, 'a Snapshot is deleted between its annotation and its complete status'],
   [60_306_291, 'the status of a Snapshot is not written after its job has started'],
   [70_103_302, 'the StatefulSet of a removed member is restored and loses its label'],
   [70_105_048, 'a new record loses its labels, and its shard is removed'],
