@@ -8,3 +8,9 @@ test.each(seeds(6))('consumers rebuild the captured keys from the events (seed %
   expect(failure).toBeNull();
   expect(acknowledged).toBeGreaterThan(100);
 });
+
+test('a capture continues while one shard is removed and another is added', () => {
+  const trace: string[] = [];
+  expect(runMigrationSeed(659082429, (line) => trace.push(line), 'capture').failure).toBeNull();
+  expect(trace).toContainEqual(expect.stringContaining(' 0003/D1 loses power'));
+});

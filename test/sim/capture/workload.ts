@@ -9,6 +9,7 @@ import { streamKeyOf } from '#protocol/capture/names.ts';
 import type { Reply } from '../clients/client.ts';
 import { counter, type MigrationClients } from '../clients/migration-clients.ts';
 import { ClusterClient } from '../migration/movers.ts';
+import { OPEN_ACCESS } from '../parts/shard.ts';
 import { captureOf, declare, type Event, eventsOf } from './events.ts';
 
 const COUNTERS = Array.from({ length: 8 }, (_, at) => `in:count${at}`);
@@ -120,9 +121,11 @@ export class CaptureWorkload {
     this.#crew = crew;
     this.#definition = definition;
     this.#isLate = random.chance(0.25);
+    const settings = { ...OPEN_ACCESS, revision: 2, captures: [definition] };
+    cluster.settings = settings;
     for (const shard of cluster.shards) {
       const delayMs = this.#isLate ? world.between(0, 800) : 0;
-      world.after(delayMs, () => declare(shard, { revision: 2, captures: [definition] }));
+      world.after(delayMs, () => declare(shard, settings));
     }
     if (!this.#isLate) cluster.pass(100);
     const pauseChance = isSmall ? 0.02 : 0;

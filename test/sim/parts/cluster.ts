@@ -4,6 +4,7 @@
  */
 import type { ShardDescriptor } from '#protocol/slots/descriptor.ts';
 import { shardName } from '#control/topology/members.ts';
+import type { Settings } from '#storage/feed/payload.ts';
 import { describe } from '../naming.ts';
 import { SimNetwork } from './network.ts';
 import { SimShard } from './shard.ts';
@@ -20,6 +21,8 @@ export class SimCluster {
   readonly shards: SimShard[];
   /** The probability that gossip reaches a shard with a long delay. */
   lateChance = 0;
+  /** The cluster's current settings, if a workload has changed them. An added shard starts with them. */
+  settings: Settings | undefined;
   readonly #lastSent = new Map<string, string>();
   readonly #newest = new Map<string, ShardDescriptor>();
   #version = 0;
@@ -52,7 +55,7 @@ export class SimCluster {
     const shard = this.#form(name, [], gone.options);
     this.shards[this.shards.indexOf(gone)] = shard;
     this.#versionsBefore.set(shard, this.#version - shard.members.length);
-    shard.ready();
+    shard.ready(undefined, this.settings);
     return shard;
   }
 

@@ -260,7 +260,10 @@ export class SimShard {
   }
 
   /** Runs the simulation until a primary is serving and accepts users. */
-  ready(limitMs = 5000): SimMember {
+  ready(
+    limitMs = 5000,
+    firstSettings: Settings = this.options.retainsLog ? LOG_RETENTION : OPEN_ACCESS,
+  ): SimMember {
     const leads = (): SimMember | undefined =>
       this.members.find(({ member }) => member?.raft.ownTermCommitted === true);
     // If a log member is elected first, it transfers leadership and the proposal may be lost. Propose again in each
@@ -271,7 +274,7 @@ export class SimShard {
         const leader = leads()?.member;
         if (leader && leader.raft.term !== proposedTerm) {
           proposedTerm = leader.raft.term;
-          void leader.propose(this.options.retainsLog ? LOG_RETENTION : OPEN_ACCESS);
+          void leader.propose(firstSettings);
         }
       }
       return (this.primary?.member?.settings ?? null) !== null;
