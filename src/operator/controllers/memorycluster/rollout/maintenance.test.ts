@@ -105,11 +105,14 @@ test.each([
   },
 );
 
-test('more memory for a shard that is full does not wait', () => {
-  const simulation = new SimulatedCluster(WINDOW).write(LARGER);
-  simulation.setStatus(PRIMARY, { memoryBytes: 1e8, maxmemoryBytes: 1e8 }).settle();
-  expect(simulation.disruptions).toEqual(ROLLOUT);
-});
+test.each([{ memoryBytes: 1e8 }, { memoryBytes: 6e7, reservedBytes: 4e7 }])(
+  'more memory for a full shard does not wait (%o)',
+  (fill) => {
+    const simulation = new SimulatedCluster(WINDOW).write(LARGER);
+    simulation.setStatus(PRIMARY, { ...fill, maxmemoryBytes: 1e8 }).settle();
+    expect(simulation.disruptions).toEqual(ROLLOUT);
+  },
+);
 
 test.each(['restart', 'rebuild'])(
   'a %s is not deferred, and does not release the updates of other members',

@@ -80,8 +80,9 @@ function relievesMemory({ context, shards, memory, observed }: ClusterView): boo
   const raisesResidentLimit =
     memory.maxResidentBytes > (observed.previous?.effective?.maxResidentBytes ?? 0);
   return shards.some(({ primary }) => {
-    const { memoryBytes = 0, maxmemoryBytes = 0 } = primary?.status ?? {};
-    if (memoryBytes > FULL * maxmemoryBytes && memory.maxmemoryBytes > maxmemoryBytes) return true;
+    const { memoryBytes = 0, reservedBytes = 0, maxmemoryBytes = 0 } = primary?.status ?? {};
+    const isFull = memoryBytes + reservedBytes > FULL * maxmemoryBytes;
+    if (isFull && memory.maxmemoryBytes > maxmemoryBytes) return true;
     const { ineligibleBytes = 0, maxResidentBytes = 0 } = primary?.status ?? {};
     return raisesResidentLimit && ineligibleBytes > FULL * maxResidentBytes;
   });
