@@ -73,10 +73,14 @@ export function whyTooFullToPromote(primary: Fill, policy = 'noeviction'): strin
   const fits = maxmemoryBytes === 0 || takenBytes(primary) <= maxmemoryBytes + LAST_WRITE_BYTES;
   if (fits || (reservedBytes === 0 && !evicts)) return '';
   const reserved = reservedBytes > 0 ? `, change captures reserve ${mib(reservedBytes)} more` : '';
-  const remedy = reservedBytes > 0 ? ' or lower maxBytes in spec.changeCaptures' : '';
+  const remedies = [
+    ...(evicts ? ['set maxmemory-policy to noeviction'] : []),
+    ...(reservedBytes > 0 ? ['lower maxBytes in spec.changeCaptures'] : []),
+    'restart the members with more memory',
+  ];
   return (
     `would ${evicts ? 'evict keys' : 'refuse writes'}, because the data takes ${mib(memoryBytes)}${reserved}, ` +
-    `and maxmemory is ${mib(maxmemoryBytes)}: add memory${remedy}`
+    `and maxmemory is ${mib(maxmemoryBytes)}: ${remedies.join(', or ')}`
   );
 }
 
