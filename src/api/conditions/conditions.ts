@@ -135,6 +135,10 @@ export const CLUSTER_CONDITIONS = {
         'A value in `parameters` is invalid, or an unknown name replaced an applied parameter. The applied value stays.',
         'Correct the value or name in the message. To remove a parameter and add an unknown one, apply two changes.',
       ],
+      EvictionRefused: [
+        'The new `maxmemory-policy` could evict keys from a nearly full shard before its members have the added memory.',
+        'Wait for the rolling update, after which the policy applies. To evict keys now, revert the memory increase.',
+      ],
       ...GROUP_REFUSALS,
       NameInvalid: [
         '`tls.extraNames` contains an invalid IP address. The certificate is issued without it.',

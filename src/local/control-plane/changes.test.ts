@@ -45,3 +45,31 @@ test('a standalone cluster gets no more shards until it restarts', () => {
   const standalone = shop({ clusterMode: false });
   expect(withLiveChanges(standalone, shop({ numShards: 2 }))).toEqual(standalone);
 });
+
+test('a policy waits for added memory exactly if it can evict additional keys', () => {
+  const byScope = [
+    [undefined, 'noeviction'],
+    ['volatile-lru', 'volatile-ttl'],
+    ['allkeys-lru', 'allkeys-random'],
+  ];
+  const policies = byScope.flatMap((names, scope) =>
+    names.map((name) => ({
+      scope,
+      parameters: name === undefined ? {} : { 'maxmemory-policy': name },
+    })),
+  );
+  const sized = (memory: string, parameters: object) =>
+    shop({ resources: { limits: { memory } }, parameters });
+  for (const from of policies) {
+    for (const to of policies) {
+      const live = ['400Mi', '512Mi', '1Gi'].map(
+        (memory) =>
+          withLiveChanges(sized('512Mi', from.parameters), sized(memory, to.parameters)).spec
+            .parameters,
+      );
+      expect(live).toEqual(
+        [to, to, to.scope > from.scope ? from : to].map((one) => one.parameters),
+      );
+    }
+  }
+});

@@ -1,8 +1,9 @@
 /** Compares the definition of a running cluster with the one that is wanted. */
 import { isDeepStrictEqual } from 'node:util';
+import { withoutWiderEviction } from '#control/resources/eviction-policy.ts';
 import { isRecord } from '#kube/object.ts';
 import type { ClusterDefinition } from '#local/definition.ts';
-import { keyMemoryBytes } from '#local/member-arguments.ts';
+import { keyMemoryBytes, residentMemoryBytes } from '#local/member-arguments.ts';
 
 /** The parts of a definition besides its spec, with the names that users know them by. */
 const PARTS = [
@@ -48,7 +49,7 @@ export function withLiveChanges(
     storage: { ...was.storage, reclaimPolicy: desired.storage.reclaimPolicy },
     aclName: desired.aclName,
     parameterGroupName: desired.parameterGroupName,
-    parameters: desired.parameters,
+    parameters: liveParameters(running, wanted),
     changeCaptures: desired.changeCaptures,
     backups: desired.backups,
     ...(desired.follow && { follow: desired.follow }),
@@ -66,6 +67,20 @@ export function withLiveChanges(
     inactive,
     encryptionKey,
   };
+}
+
+/** A policy that evicts more keys waits for the restart that adds memory. */
+function liveParameters(
+  running: ClusterDefinition,
+  wanted: ClusterDefinition,
+): ClusterDefinition['spec']['parameters'] {
+  const { parameters } = wanted.spec;
+  const addsMemory = [keyMemoryBytes, residentMemoryBytes].some(
+    (bytesOf) => bytesOf(wanted) > bytesOf(running),
+  );
+  return addsMemory
+    ? (withoutWiderEviction(parameters, running.spec.parameters) ?? parameters)
+    : parameters;
 }
 
 /** Returns the names of the fields and parts that differ and have an effect. */

@@ -216,7 +216,7 @@ export class ClusterController implements StartedCluster {
         acl,
         users,
         spec: { aclName, parameters },
-      } = wanted;
+      } = withLiveChanges(run.definition, wanted);
       const spec = { ...run.definition.spec, aclName, parameters };
       await run.apply({ ...run.definition, spec, acl, users });
     } else if (needsRestart(run.definition, wanted)) {

@@ -19,6 +19,7 @@ import {
   whyCapturesDoNotFit,
 } from '#control/capture/decide.ts';
 import { splitNames } from '#control/resources/certificate-names.ts';
+import { withoutWiderEviction } from '#control/resources/eviction-policy.ts';
 import {
   capacityBytesOf,
   dataResources,
@@ -44,6 +45,7 @@ import { whyStillStandalone } from './resharding/cluster-mode.ts';
 import { decideShards } from './resharding/shard-count.ts';
 import { containerOf, keptEngineVersion } from './rollout/engine-version.ts';
 import { decideImage, type ImageDecision } from './rollout/image.ts';
+import { needsPendingMemory } from './rollout/pending-memory.ts';
 import { zoneSpreadOf } from './scheduling/live-spread.ts';
 import { adoptionProblem } from './storage/adoption.ts';
 import { claimsOf, clusterIdOf, isEncrypted } from './storage/claims.ts';
@@ -139,6 +141,7 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
   refusals.push(
     ...tooSmall,
     ...errors.map((message) => ({ reason: 'CaptureRefused', message }) as const),
+    ...evaluateEviction(observed, { ...spec, ...patch }, resources.data, patch),
   );
   return {
     spec: { ...spec, ...patch },
@@ -193,6 +196,20 @@ function evaluateParameters(
   const { parameters, errors } = decideParameters(observed, spec.parameters);
   patch.parameters = parameters;
   return errors.map((message) => ({ reason: 'ParameterInvalid', message }));
+}
+
+function evaluateEviction(
+  observed: Observed,
+  spec: MemoryClusterSpec,
+  { limits }: ContainerResources,
+  patch: Patch,
+): readonly Refusal[] {
+  const kept = withoutWiderEviction(spec.parameters, (observed.settings ?? spec).parameters);
+  if (kept === null || !needsPendingMemory(observed, spec, bytesOf(limits.memory))) return [];
+  patch.parameters = kept;
+  const message =
+    'parameters: maxmemory-policy changes after the members have restarted with more memory, because it could evict keys now';
+  return [{ reason: 'EvictionRefused', message }];
 }
 
 function bytesOf(quantity: string): number {

@@ -24,7 +24,8 @@ export function parameterGroupSynced(
     const message = `${subject}: ${group.problem.message}; ${meanwhile}`;
     return { type, status: 'False', reason: 'ParameterGroupInvalid', message };
   }
-  return settings.applied < settings.settings.revision
+  const isHeld = view.intent.refusals.some(({ reason }) => reason === 'EvictionRefused');
+  return isHeld || settings.applied < settings.settings.revision
     ? { type, status: 'False', reason: 'Applying', message: `${subject} is being applied` }
     : { type, status: 'True', reason: 'Synced', message: `all members have applied ${subject}` };
 }
