@@ -34,6 +34,10 @@ function copies<T>(count: number, word: T): T[] {
   return Array.from({ length: Math.ceil(count) }, () => word);
 }
 
+function largeReply(size: number): Command[] {
+  return [['MGET', ...copies(size / MIB, 'mib')]];
+}
+
 const SINGLE = { forms: FORMS, maxClients: 8 };
 const SERIES = { forms: ['pipeline', 'transaction'], maxClients: 32, isShared: true } as const;
 const PIPELINE = { ...SERIES, forms: ['pipeline'] } as const;
@@ -96,9 +100,17 @@ export const LOADS: readonly Load[] = [
   },
   {
     ...SINGLE,
-    rows: ['one reply', 'The reply of a script'],
+    forms: SERIES.forms,
+    rows: ['one reply'],
     limit: 44 * MIB,
-    commands: (size) => [['MGET', ...copies(size / MIB, 'mib')]],
+    commands: largeReply,
+  },
+  {
+    ...SINGLE,
+    forms: ['script'],
+    rows: ['The reply of a script'],
+    limit: 24 * MIB,
+    commands: largeReply,
   },
   {
     ...SERIES,
