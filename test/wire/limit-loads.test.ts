@@ -21,7 +21,7 @@ const SHARDS = [
 
 const random = new Prng(SEED);
 const rounds = LOADS.flatMap((load) =>
-  [0.5, 2, 10].map((scale) => ({
+  [0.5, 2, 10, ...(load.extraScales ?? [])].map((scale) => ({
     load,
     plan: planRound(random, load, scale),
     shard: SHARDS[random.below(SHARDS.length)][0],

@@ -10,6 +10,8 @@ export interface Load {
   readonly rows: readonly string[];
   /** The limit on a full default member, in the unit of `size`. */
   readonly limit: number;
+  /** Further multiples of the limit, at which the member needs the most memory. */
+  readonly extraScales?: readonly number[];
   /** One client's commands. The key `mib` has a string of 1 MiB. */
   readonly commands: (size: number, key: string) => Iterable<Command>;
   readonly forms: readonly (typeof FORMS)[number][];
@@ -110,6 +112,7 @@ export const LOADS: readonly Load[] = [
     forms: ['script'],
     rows: ['The reply of a script'],
     limit: 24 * MIB,
+    extraScales: [22 / 24],
     commands: largeReply,
   },
   {
