@@ -22,7 +22,8 @@ const SIZE =
     : { dataBytes: 8e8, memoryMib: 512, capacityMib: 1024 };
 const LOG_MEMBER_MIB = 192;
 const DISK_BYTES = 15 * SIZE.dataBytes;
-const TEST_MS = 3_000_000;
+/** The full size takes about half an hour on two CPUs, and up to three times as long on a busy machine. */
+const TEST_MS = 6_000_000;
 const cgroups = tryCgroups();
 
 function definitionOf(name: string, numShards: number): ClusterDefinition {
