@@ -1,6 +1,6 @@
 /** Compares the definition of a running cluster with the one that is wanted. */
 import { isDeepStrictEqual } from 'node:util';
-import { withoutWiderEviction } from '#control/resources/eviction-policy.ts';
+import { withoutWiderEviction } from '#control/safety/eviction-policy.ts';
 import { isRecord } from '#kube/object.ts';
 import type { ClusterDefinition } from '#local/definition.ts';
 import { keyMemoryBytes, residentMemoryBytes } from '#local/member-arguments.ts';

@@ -19,7 +19,7 @@ import {
   whyCapturesDoNotFit,
 } from '#control/capture/decide.ts';
 import { splitNames } from '#control/resources/certificate-names.ts';
-import { withoutWiderEviction } from '#control/resources/eviction-policy.ts';
+import { withoutWiderEviction } from '#control/safety/eviction-policy.ts';
 import {
   capacityBytesOf,
   dataResources,
