@@ -144,6 +144,7 @@ export const WAIT_REASONS: ReadonlySet<string> = new Set([
   'CaptureStarting',
   'Creating',
   'Electing',
+  'EvictionRefused',
   'Exposing',
   'Issuing',
   'Restoring',
