@@ -19,8 +19,8 @@ function nearlyFull(change: object = {}): Observed {
   const members = [...observed.members].map(([name, member]) => {
     const status = member.status && {
       ...member.status,
-      memoryBytes: 90,
-      maxmemoryBytes: 100,
+      memoryBytes: 173 * 2 ** 20,
+      maxmemoryBytes: 192 * 2 ** 20,
       moves,
     };
     return [name, { ...member, status }] as const;
