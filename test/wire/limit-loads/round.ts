@@ -89,9 +89,7 @@ export async function runRound(shard: Shard, load: Load, plan: Plan): Promise<st
     errors.filter((error) => !LIMIT_ERROR.test(error)),
     'L1: errors name a limit',
   ).toEqual([]);
-  // Near a limit, the replies of other clients can take the memory that a command needs.
-  const isWithinLimit = plan.scale <= 0.5 || (plan.scale < 1 && plan.clients === 1);
-  expect(fits && isWithinLimit ? errors : [], 'L2: a load that fits succeeds').toEqual([]);
+  expect(fits && plan.scale < 1 ? errors : [], 'L2: a load that fits succeeds').toEqual([]);
   // A client that writes more than the member can hold, and reads nothing meanwhile, makes no progress (L4).
   const mayDeadlock = plan.reader === 'late' && plan.form === 'pipeline' && plan.scale > 2;
   const closed = outcomes.filter(({ isClosed }) => isClosed).length;
