@@ -14,9 +14,10 @@ data:
 
     -- These reasons end without a change to the object, for example when another object of the application is ready.
     local transient = {
-      ClusterNotFound = true, ClusterNotReady = true, Creating = true, Removing = true, Restoring = true,
-      Resuming = true, Retrying = true, SecretNotFound = true, ShardsWait = true, SnapshotNotReady = true,
-      SourceNotReady = true, SubnetGroupNotFound = true, UserNotFound = true, UserNotReady = true,
+      ClusterNotFound = true, ClusterNotReady = true, Creating = true, EvictionRefused = true,
+      Removing = true, Restoring = true, Resuming = true, Retrying = true, SecretNotFound = true,
+      ShardsWait = true, SnapshotNotReady = true, SourceNotReady = true, SubnetGroupNotFound = true,
+      UserNotFound = true, UserNotReady = true,
     }
 
     -- The first rule that matches decides: a condition, its status, and the health.

@@ -1,4 +1,5 @@
 /** Checks the operator's rules (docs/internals/operator-safety.md) at each write, at each tick, and when it is idle. */
+import { isDeferral } from '#api/conditions/conditions.ts';
 import { controllerOf, fieldAt, type KubeObject, stringAt } from '#kube/object.ts';
 import { type Disk, overlap } from './database/shard.ts';
 import { conditionOf, mounted } from './kubernetes/pods.ts';
@@ -162,7 +163,7 @@ export class Rules {
     if (is('Ready', 'True') && !isServed(world))
       world.violate('O5', 'the cluster stays Ready without a primary');
     const reason = conditionOf(cluster, 'Accepted')?.reason;
-    if (is('Accepted', 'False') && reason !== 'ShardsWait' && !is('Stalled', 'True'))
+    if (is('Accepted', 'False') && !isDeferral(reason) && !is('Stalled', 'True'))
       world.violate('O5', 'a rejected spec is not Stalled');
     if (!is('Ready', 'True') || !is('MembersReachable', 'True')) return;
     const isPaused = fieldAt(cluster, 'spec', 'paused') === true;

@@ -23,6 +23,11 @@ export interface ConditionInfo {
   readonly reasons: Readonly<Record<string, ReasonInfo>>;
 }
 
+/** True if the condition `Accepted` with this reason defers a change, which later applies by itself. */
+export function isDeferral(reason: string | undefined): boolean {
+  return reason === 'ShardsWait' || reason === 'EvictionRefused';
+}
+
 /** The `Invalid` reason, which all kinds share. */
 export const INVALID = [
   'The API server accepted the object, but it violates a validation rule of this operator version.',

@@ -2,6 +2,7 @@
  * Describes a MemoryCluster in MemoryDB's terms. Terraform fails on any state that MemoryDB lacks, and reads the
  * cluster as soon as it is `available`, so that state must mean that every accepted change is complete.
  */
+import { isDeferral } from '#api/conditions/conditions.ts';
 import type * as aws from '@aws-sdk/client-memorydb';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemberStatus, ShardStatus } from '#api/memorycluster-status.ts';
@@ -15,8 +16,8 @@ import { familyOf } from './engines.ts';
 import { isDeleting, isObserved, list, nameOf } from './objects.ts';
 import { pendingUpdate } from './pending-update.ts';
 
-/** Reasons of the Accepted condition that mean a wait, not a refusal. */
-const WAITING = /^(?:SnapshotNotReady|ShardsWait|\w+GroupNotFound)$/;
+/** Reasons of the Accepted condition with which a new cluster waits for another object. */
+const WAITING = /^(?:SnapshotNotReady|\w+GroupNotFound)$/;
 
 export function clusterState(cluster: MemoryCluster): string {
   if (isDeleting(cluster)) return 'deleting';
@@ -24,7 +25,9 @@ export function clusterState(cluster: MemoryCluster): string {
   const reason = refusalReason(cluster);
   if (phase === 'creating') return 'creating';
   if (phase === 'create-failed' || phase === 'restore-failed') {
-    return !isObserved(cluster) || WAITING.test(reason) ? 'creating' : 'create-failed';
+    return !isObserved(cluster) || isDeferral(reason) || WAITING.test(reason)
+      ? 'creating'
+      : 'create-failed';
   }
   const isReconciling = conditions.some(
     (one) => one.type === 'Reconciling' && one.status === 'True',
@@ -33,7 +36,7 @@ export function clusterState(cluster: MemoryCluster): string {
   const isSettled =
     isObserved(cluster) &&
     !hasPendingFailover(cluster) &&
-    reason !== 'ShardsWait' &&
+    !isDeferral(reason) &&
     (acl === undefined || acl.appliedRevision >= acl.desiredRevision) &&
     (phase === 'updating' ? waitsForWindow : phase !== 'unavailable');
   return isSettled ? 'available' : 'updating';

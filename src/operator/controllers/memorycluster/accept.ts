@@ -4,7 +4,7 @@
  * cluster has no previous values, so nothing is created until its spec is accepted. The exception is a storage size or
  * class that conflicts with adopted volumes, which are kept as they are. Pure.
  */
-import type { CLUSTER_CONDITIONS, ReasonOf } from '#api/conditions/conditions.ts';
+import { type CLUSTER_CONDITIONS, isDeferral, type ReasonOf } from '#api/conditions/conditions.ts';
 import { evictsAllKeys } from '#api/inactive.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { LABELS } from '#api/names.ts';
@@ -155,7 +155,7 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
     shards: decision.shards,
     currentShards: decision.currentShards,
     refusals,
-    waits: isNew && refusals.some((one) => !ofVolumes.includes(one) && one.reason !== 'ShardsWait'),
+    waits: isNew && refusals.some((one) => !ofVolumes.includes(one) && !isDeferral(one.reason)),
     adopts: isNew && spec.storage.adoptClusterId !== '' && adoptionError === null,
   };
 }

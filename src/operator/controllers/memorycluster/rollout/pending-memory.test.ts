@@ -32,7 +32,9 @@ function storedParameters({ observed, now }: SimulatedCluster): object | undefin
 test('a full cluster gets an eviction policy after all data members have the added memory', () => {
   const cluster = filled(37).write({ ...LARGER, ...EVICTS });
   expect(storedParameters(cluster)).toEqual({ timeout: '30' });
-  expect(reasonOf(cluster.settle(), 'Accepted')).toBe('EvictionRefused');
+  const status = cluster.settle();
+  expect(reasonOf(status, 'Accepted')).toBe('EvictionRefused');
+  expect(status.conditions).not.toContainEqual(expect.objectContaining({ type: 'Stalled' }));
   expect(cluster.disruptions).toContainEqual(expect.stringMatching(`^restart.*${PRIMARY}`));
   for (const name of [PRIMARY, REPLICA]) {
     expect(storedParameters(cluster)).toEqual({ timeout: '30' });

@@ -2,6 +2,7 @@
  * Computes the status conditions of a MemoryCluster, each independently. Messages contain no values that change
  * constantly, such as durations. Pure.
  */
+import { isDeferral } from '#api/conditions/conditions.ts';
 import { HEARTBEAT_PORT, PEER_PORT } from '#api/names.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import { truncatedList } from '#api/truncated-list.ts';
@@ -393,9 +394,8 @@ function blockedChange({ rollout: { scheduling } }: Findings): ClusterIntent | n
   return { type: 'Stalled', status: 'True', reason: 'ChangeBlocked', message };
 }
 
-/** `ShardsWait` ends by itself. */
 function rejectedChange({ intent }: ClusterView): ClusterIntent | null {
-  const rejected = intent.refusals.filter(({ reason }) => reason !== 'ShardsWait');
+  const rejected = intent.refusals.filter(({ reason }) => !isDeferral(reason));
   if (rejected.length === 0) return null;
   const message = truncatedList(
     rejected.map((refusal) => refusal.message),

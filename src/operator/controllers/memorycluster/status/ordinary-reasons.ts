@@ -1,4 +1,5 @@
 /** Separates faults from the unhealthy conditions that a requested operation or setting causes. Pure. */
+import { isDeferral } from '#api/conditions/conditions.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { smallestStorageBytes } from '#control/resources/memory.ts';
@@ -7,7 +8,6 @@ const ORDINARY: ReadonlySet<string> = new Set([
   'Restoring',
   'Suspended',
   'Resuming',
-  'ShardsWait',
   'LoadBalancerPending',
   'Disabled',
 ]);
@@ -21,7 +21,7 @@ export function isOrdinary(
   { conditions }: MemoryClusterStatus,
   view: ClusterView | null,
 ): boolean {
-  if (ORDINARY.has(reason)) return true;
+  if (ORDINARY.has(reason) || isDeferral(reason)) return true;
   // The volumes are only too small until they have grown to the size in the spec.
   if (reason === 'TooSmall' && view !== null)
     return smallestStorageBytes(view.context.spec) >= view.memory.wantedStorageBytes;
