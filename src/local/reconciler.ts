@@ -8,6 +8,7 @@ import { NodeClientError } from '#clients/admin/errors.ts';
 import type { PeerHint, Settings, TokenTrust } from '#protocol/admin/wire.ts';
 import { unreachable } from '#base/invariant.ts';
 import { departedMembers } from '#control/safety/departed.ts';
+import { needsPendingShards, withoutWiderEviction } from '#control/safety/eviction-policy.ts';
 import { type Evidence, whyUnsafe } from '#control/safety/gate.ts';
 import { effectiveParameters } from '#protocol/config/parameters.ts';
 import {
@@ -211,7 +212,7 @@ export class Reconciler {
     // An archiver that is switched off needs the previous settings to store its last entries.
     if (state.now.served === true)
       await archiving.reconcile(definition, following.status, state.now.restoredFrom);
-    const settings = this.#settingsOf(shards);
+    const settings = this.#settingsOf(shards, memberList.shards);
     await this.#recovery.advance(shards, this.#ownedBefore);
     const missing: string[] = [];
     const changing: string[] = [];
@@ -368,11 +369,16 @@ export class Reconciler {
   }
 
   /** Computes the settings, and persists them before they are sent to any member. */
-  #settingsOf(shards: readonly ShardView[]): Settings {
+  #settingsOf(shards: readonly ShardView[], planned: readonly PlannedShard[]): Settings {
     const { definition, state, tokenTrust } = this.#options;
+    const { parameters } = definition.spec;
+    const kept = withoutWiderEviction(parameters, state.now.settings?.parameters ?? parameters);
+    const members = shards.flatMap((shard) => shard.members);
+    const waits =
+      kept !== null && needsPendingShards(planned, members, this.#resharding.mayMigrate(shards));
     const { settings, changed } = settingsFor(
       definition.acl,
-      withLogRetention(effectiveParameters(definition.spec.parameters), definition.spec, shards),
+      withLogRetention(effectiveParameters(waits ? kept : parameters), definition.spec, shards),
       state.now.settings,
       shards,
       hasTokenUser(definition.users) ? tokenTrust() : null,

@@ -137,6 +137,40 @@ test('a shard that is added at the next start gets half of the bytes, not half o
   await second.stop();
 });
 
+test('an eviction policy that is saved with more shards evicts no key that fits', {
+  timeout: 240_000,
+}, async () => {
+  const [{ client: basePort }] = await choosePorts(['data', 'data'], 0);
+  const cache = (numShards: number, policy: string): string => {
+    const object = JSON.parse(manifest(numShards, 0));
+    const resources = { limits: { memory: '320Mi' } };
+    const spec = { ...object.spec, resources, parameters: { 'maxmemory-policy': policy } };
+    return JSON.stringify({ ...object, metadata: { name: 'cache' }, spec });
+  };
+  const cluster = await start(cache(1, 'noeviction'), basePort);
+  const client = new Redis(cluster.endpoints[0].port);
+  cleanUp.push(() => client.disconnect());
+  for (let i = 0; i < 400; i++) await client.set(`key:${i}`, 'x'.repeat(100_000));
+  await client.set('last', 'x'.repeat(16_000_000));
+  await expect(client.set('refused', 1)).rejects.toThrow(/^OOM/);
+  const writing = setInterval(() => void client.set('last', 1, 'NX').catch(() => null), 20);
+  cleanUp.push(() => clearInterval(writing));
+  await cluster.follow(defined(cache(2, 'allkeys-lru')));
+  const primaries = () =>
+    Promise.all(['cache-0001-001', 'cache-0002-001'].map((name) => cluster.statusOf(name)));
+  await cluster.settled();
+  clearInterval(writing);
+  const statuses = await primaries();
+  expect(statuses.map((status) => status.maxmemoryPolicy)).toEqual(['allkeys-lru', 'allkeys-lru']);
+  await expect
+    .poll(async () => (await primaries()).reduce((sum, { keys }) => sum + keys, 0), {
+      timeout: 30_000,
+    })
+    .toBe(401);
+  client.disconnect();
+  await cluster.stop();
+});
+
 test('adding and removing shards and replicas loses no acknowledged increment', {
   timeout: 300_000,
 }, async () => {

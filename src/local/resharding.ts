@@ -39,6 +39,11 @@ export class Resharding {
     this.#options = options;
   }
 
+  /** False if every slot is known to have its final owner. */
+  mayMigrate(shards: readonly ShardView[]): boolean {
+    return planResharding(shards, 0, '', this.#options.state.now.division ?? null).slotsToGo !== 0;
+  }
+
   /**
    * Performs one step and returns descriptions of the work in progress.
    * @param revision the current revision of the settings.

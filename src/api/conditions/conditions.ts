@@ -141,8 +141,8 @@ export const CLUSTER_CONDITIONS = {
         'Correct the value or name in the message. To remove a parameter and add an unknown one, apply two changes.',
       ],
       EvictionRefused: [
-        'The new `maxmemory-policy` could evict keys from a nearly full shard before its members have the added memory.',
-        'Wait for the rolling update, after which the policy applies. To evict keys now, revert the memory increase.',
+        'The new `maxmemory-policy` could evict keys from a nearly full shard before it has the added memory, or has passed slots to the added shards.',
+        'Wait for the rolling update or the slot migration, after which the policy applies. To evict keys now, revert the increase.',
       ],
       ...GROUP_REFUSALS,
       NameInvalid: [

@@ -1,7 +1,12 @@
 /**
- * Orders two changes: `maxmemory-policy` applies at once, but more memory only after a restart. A policy that arrived
- * first would evict keys that fit into the specified memory. Pure.
+ * Orders two changes: `maxmemory-policy` applies at once, but more memory only after a restart or a slot migration.
+ * A policy that arrived first would evict keys that fit into the specified memory. Pure.
  */
+import type { MemberStatus } from '#protocol/admin/wire.ts';
+import { isNearlyFull } from '#control/topology/capacity.ts';
+import { primaryOf } from '#control/topology/shard.ts';
+import type { PlannedShard } from '#control/topology/shards.ts';
+
 type Parameters = Readonly<Record<string, string>>;
 
 const POLICY = 'maxmemory-policy';
@@ -13,6 +18,34 @@ export function withoutWiderEviction(wanted: Parameters, applied: Parameters): P
   if (scopeOf(wanted) <= scopeOf(applied)) return null;
   const { [POLICY]: _wider, ...others } = wanted;
   return Object.hasOwn(applied, POLICY) ? { ...others, [POLICY]: applied[POLICY] } : others;
+}
+
+/**
+ * Returns true while a nearly full shard may still pass slots to a shard that has room. A shard without a primary may
+ * be either. If all shards are full, only eviction can let the migration finish.
+ */
+export function needsPendingShards(
+  planned: readonly PlannedShard[],
+  members: readonly { readonly name: string; readonly status: MemberStatus | null }[],
+  isMigrating: boolean,
+): boolean {
+  if (planned.length < 2 || planned.some(({ leaving, slots }) => leaving || slots !== null))
+    return false;
+  const ofShard = Map.groupBy(members, ({ status }) => status?.shard);
+  const shards = planned.map(({ name, added }) => {
+    const seen = ofShard.get(name) ?? [];
+    const primary = primaryOf(seen)?.status;
+    return {
+      hasSlots: seen.some(({ status }) => (status?.slots.length ?? 0) > 0),
+      mayBeFull: primary === undefined ? !added : isNearlyFull(primary),
+      mayHaveRoom: primary === undefined || !isNearlyFull(primary),
+    };
+  });
+  return (
+    (isMigrating || shards.some(({ hasSlots }) => !hasSlots)) &&
+    shards.some(({ mayBeFull }) => mayBeFull) &&
+    shards.some(({ mayHaveRoom }) => mayHaveRoom)
+  );
 }
 
 function scopeOf({ [POLICY]: policy = SCOPES[0] }: Partial<Parameters>): number {

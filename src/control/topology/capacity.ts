@@ -107,6 +107,10 @@ export function usageOf(primaries: readonly Fill[]): number {
   return shardsFilled(primaries, 1) / primaries.length;
 }
 
+export function isNearlyFull(primary: Fill): boolean {
+  return usageOf([primary]) > MAX_FILLED;
+}
+
 /** Returns how many shards the data fills to `share`. With data tiering, either of two limits can be reached first. */
 function shardsFilled(primaries: readonly Fill[], share: number): number {
   const { used, least } = sumOf(primaries);

@@ -46,6 +46,12 @@ test('a standalone cluster gets no more shards until it restarts', () => {
   expect(withLiveChanges(standalone, shop({ numShards: 2 }))).toEqual(standalone);
 });
 
+test('a policy waits for the shards that a standalone cluster gets at its restart', () => {
+  const standalone = shop({ clusterMode: false });
+  const wanted = shop({ numShards: 2, parameters: { 'maxmemory-policy': 'allkeys-lru' } });
+  expect(withLiveChanges(standalone, wanted)).toEqual(standalone);
+});
+
 test('a policy waits for added memory exactly if it can evict additional keys', () => {
   const byScope = [
     [undefined, 'noeviction'],

@@ -69,7 +69,7 @@ export function withLiveChanges(
   };
 }
 
-/** A policy that evicts more keys waits for the restart that adds memory. */
+/** A policy that evicts more keys waits for the restart that adds memory, or that allows more shards. */
 function liveParameters(
   running: ClusterDefinition,
   wanted: ClusterDefinition,
@@ -78,7 +78,8 @@ function liveParameters(
   const addsMemory = [keyMemoryBytes, residentMemoryBytes].some(
     (bytesOf) => bytesOf(wanted) > bytesOf(running),
   );
-  return addsMemory
+  const addsShards = !running.spec.clusterMode && wanted.spec.numShards > 1;
+  return addsMemory || addsShards
     ? (withoutWiderEviction(parameters, running.spec.parameters) ?? parameters)
     : parameters;
 }

@@ -45,7 +45,7 @@ import { whyStillStandalone } from './resharding/cluster-mode.ts';
 import { decideShards } from './resharding/shard-count.ts';
 import { containerOf, keptEngineVersion } from './rollout/engine-version.ts';
 import { decideImage, type ImageDecision } from './rollout/image.ts';
-import { needsPendingMemory } from './rollout/pending-memory.ts';
+import { describePendingMemory, type WantedMemory } from './rollout/pending-memory.ts';
 import { zoneSpreadOf } from './scheduling/live-spread.ts';
 import { adoptionProblem } from './storage/adoption.ts';
 import { claimsOf, clusterIdOf, isEncrypted } from './storage/claims.ts';
@@ -138,10 +138,12 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
     ...patch,
   });
   const { captures, errors } = evaluateCaptures(observed, { ...spec, ...patch }, resources.data);
+  const limitBytes = bytesOf(resources.data.limits.memory);
+  const wanted = { shards: decision.shards, numShards: spec.numShards, limitBytes };
   refusals.push(
     ...tooSmall,
     ...errors.map((message) => ({ reason: 'CaptureRefused', message }) as const),
-    ...evaluateEviction(observed, { ...spec, ...patch }, resources.data, patch),
+    ...evaluateEviction(observed, { ...spec, ...patch }, wanted, patch),
   );
   return {
     spec: { ...spec, ...patch },
@@ -201,14 +203,14 @@ function evaluateParameters(
 function evaluateEviction(
   observed: Observed,
   spec: MemoryClusterSpec,
-  { limits }: ContainerResources,
+  wanted: WantedMemory,
   patch: Patch,
 ): readonly Refusal[] {
   const kept = withoutWiderEviction(spec.parameters, (observed.settings ?? spec).parameters);
-  if (kept === null || !needsPendingMemory(observed, spec, bytesOf(limits.memory))) return [];
+  const pending = kept === null ? '' : describePendingMemory(observed, spec, wanted);
+  if (kept === null || pending === '') return [];
   patch.parameters = kept;
-  const message =
-    'parameters: maxmemory-policy changes after the members have restarted with more memory, because it could evict keys now';
+  const message = `parameters: maxmemory-policy changes after ${pending}, because it could evict keys now`;
   return [{ reason: 'EvictionRefused', message }];
 }
 

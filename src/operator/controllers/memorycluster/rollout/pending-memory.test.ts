@@ -11,6 +11,7 @@ import {
   REPLICA,
   SimulatedCluster,
 } from '#operator/controllers/memorycluster/testing/reconciles.ts';
+import { Cluster, IDLE } from '#operator/controllers/memorycluster/testing/resharding.ts';
 
 const MIB = 2 ** 20;
 const SMALL = { resources: { limits: { memory: '320Mi' } } };
@@ -57,4 +58,57 @@ test.each([
   expect(storedParameters(filled(dataMib).write({ ...memory, ...EVICTS }))).toEqual(
     EVICTS.parameters,
   );
+});
+
+/** Reconciles a change of the shards and the policy, and returns the slot counts at which the policy is stored. */
+function slotsWhenPolicyApplies(from: number, to: number, fill: number): number[] {
+  const cluster = new Cluster(from, {
+    moves: IDLE,
+    maxmemoryBytes: 2 ** 30,
+    memoryBytes: fill * 2 ** 30,
+  });
+  cluster.settle();
+  cluster.desiredShards(to, EVICTS);
+  for (let round = 0; round < 100; round++) {
+    const { status } = cluster.reconcile();
+    expect(status.conditions).not.toContainEqual(expect.objectContaining({ type: 'Stalled' }));
+    if (cluster.observed.settings?.parameters['maxmemory-policy'] !== undefined)
+      return Object.values(cluster.sizes());
+  }
+  throw new Error('the policy never applies');
+}
+
+const SCALE_OUTS = [1, 2, 3].flatMap((from) => [1, 2].map((added) => [from, from + added]));
+
+test.each(SCALE_OUTS)(
+  'from %i to %i shards, the policy waits for the slots only if a shard is full',
+  (from, to) => {
+    const sizes = slotsWhenPolicyApplies(from, to, 0.99);
+    expect(sizes).toHaveLength(to);
+    expect(Math.max(...sizes) - Math.min(...sizes)).toBeLessThanOrEqual(1);
+    expect(slotsWhenPolicyApplies(from, to, 0.5).filter(Boolean)).toHaveLength(from);
+  },
+);
+
+test('the policy waits for a scale-out that cannot begin yet', () => {
+  const cluster = new Cluster(1, { maxmemoryBytes: 2 ** 30, memoryBytes: 2 ** 30 });
+  cluster.settle();
+  cluster.desiredShards(2, EVICTS);
+  expect(reasonOf(cluster.reconcile().status, 'Accepted')).toBe('ShardsWait');
+  expect(cluster.observed.settings?.parameters).toEqual({ timeout: '30' });
+});
+
+test('the policy applies during a migration in which every shard is full', () => {
+  const cluster = new Cluster(1, { moves: IDLE, maxmemoryBytes: 2 ** 30, memoryBytes: 2 ** 30 });
+  cluster.settle();
+  cluster.desiredShards(2, EVICTS);
+  while (!cluster.sizes()['0002']) cluster.reconcile();
+  const { observed } = cluster;
+  cluster.observed = withMember(
+    observed,
+    changed(observed, 'shop-0002-001', { memoryBytes: 2 ** 30 }),
+  );
+  cluster.reconcile();
+  expect(cluster.sizes()['0002']).toBeLessThan(8192);
+  expect(cluster.observed.settings?.parameters).toEqual(EVICTS.parameters);
 });

@@ -1,19 +1,44 @@
-/** Detects a memory increase that the data needs, but that the running members do not have yet. Pure. */
+/** Detects added memory or shards that the data needs, but cannot use yet. Pure. */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { capacityBytesOf, keyMemoryFor } from '#control/resources/memory.ts';
-import { whyTooSmall, whyTooSmallForIneligible } from '#control/topology/capacity.ts';
+import { needsPendingShards } from '#control/safety/eviction-policy.ts';
+import { isNearlyFull, whyTooSmall, whyTooSmallForIneligible } from '#control/topology/capacity.ts';
 import { parseMemberName } from '#control/topology/members.ts';
+import type { PlannedShard } from '#control/topology/shards.ts';
 import { stringAt } from '#kube/object.ts';
 import { hasWideUnits } from '#operator/controllers/memorycluster/address-units.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 
-/** A member that does not respond may be full. */
-export function needsPendingMemory(
+export interface WantedMemory {
+  readonly shards: readonly PlannedShard[];
+  /** The specified count, which exceeds that of `shards` while the scale-out is deferred. */
+  readonly numShards: number;
+  /** The memory limit of a data member. */
+  readonly limitBytes: number;
+}
+
+/** Returns the event with which the memory arrives, or '' if no shard needs it. */
+export function describePendingMemory(
   observed: Observed,
   spec: MemoryClusterSpec,
-  limitBytes: number,
-): boolean {
+  { shards, numShards, limitBytes }: WantedMemory,
+): string {
+  if (needsRestart(observed, spec, limitBytes))
+    return 'the members have restarted with more memory';
+  const members = [...observed.members.values()];
+  const isMigrating =
+    observed.previous?.pendingUpdates?.resharding !== undefined ||
+    members.some(({ status }) => (status?.moves?.slotsToGo ?? 0) > 0);
+  const isPending =
+    numShards > shards.length
+      ? members.some(({ status }) => status?.kind === 'data' && isNearlyFull(status))
+      : needsPendingShards(shards, members, isMigrating);
+  return isPending ? 'every shard has its slots' : '';
+}
+
+/** A member that does not respond may be full. */
+function needsRestart(observed: Observed, spec: MemoryClusterSpec, limitBytes: number): boolean {
   const members = [...observed.members.values()].filter(
     ({ name }) => parseMemberName(name)?.kind === 'data',
   );
