@@ -432,8 +432,7 @@ export class Node implements AdminNode {
         this.#sentinel?.tick();
         const { clientMemory } = host;
         clientMemory.measureFreeBytes ??= () => {
-          const { fixedBytes, requests } = clientMemory;
-          garbage.check(clock.monotonicMs(), fixedBytes, requests.isStarved);
+          garbage.check(clock.monotonicMs(), clientMemory.fixedBytes, clientMemory.isStarved);
           return garbage.freeBytes;
         };
         clientMemory.freeBytes = clientMemory.measureFreeBytes();

@@ -39,7 +39,7 @@ export interface RunnerHost
   extends UnitHost,
     WakerHost,
     ScriptHost,
-    Pick<ShardState, 'replies' | 'waits'>,
+    Pick<ShardState, 'replies' | 'turnMs' | 'waits'>,
     Pick<Scheduler<Session>, 'resumeLater' | 'servesWaiting'>,
     Pick<UnitBoundaries, 'scriptPaused'> {
   readonly monitors: Monitors;
@@ -111,6 +111,8 @@ export class Runner implements CommandContext {
   /** The arguments as the client sent them, while {@link args} has the stored key names. */
   #given: Arguments | null = null;
   #slowMsSinceTick = 0;
+  /** EXEC has left its transaction open for {@link #retryLater}. */
+  #keptTransaction = false;
 
   constructor(host: RunnerHost) {
     this.#host = host;
@@ -164,6 +166,7 @@ export class Runner implements CommandContext {
     this.#session = session;
     this.args = args;
     this.reply = reply;
+    reply.exceededLimit = null;
     if (entry.touchesKeyspace) this.#unit.begin(entry);
     this.#call(session, entry);
     if (this.scripts.paused && entry.touchesKeyspace) this.#pause(session, entry, args.copy());
@@ -176,6 +179,7 @@ export class Runner implements CommandContext {
     const touches = entry.touchesKeyspace;
     if (this.scripts.failedRollback !== null)
       this.#discardUnit(entry, from, this.scripts.failedRollback);
+    if (this.#host.clientMemory.retries.expectsMemory) this.#retryLater(session, entry, args, from);
     if (session.blockedCommand !== null) waker.add(session, entry, session.blockedCommand);
     const awaited = this.#unit.finishReply(session, entry, from);
     if (waker.hasInterrupted) {
@@ -188,6 +192,27 @@ export class Runner implements CommandContext {
       this.switchTo(session, args);
     }
     this.#host.endUnit(awaited);
+  }
+
+  /** Parks the command if it has failed only for lack of free memory, and has changed nothing. */
+  #retryLater(session: Session, entry: CommandEntry, args: Arguments, from: number): void {
+    const { retries } = this.#host.clientMemory;
+    const isRepeatable =
+      this.#mayRetry(session) && entry.touchesKeyspace && (!entry.isExec || this.#keptTransaction);
+    if (isRepeatable && this.#unit.withdraw(session, entry, from)) {
+      session.park(entry, args);
+      retries.add(session);
+    } else if (this.#keptTransaction) {
+      session.transaction.close();
+    }
+    this.#keptTransaction = false;
+  }
+
+  /** A second run would not be tracked like the first, which has used up CLIENT CACHING. */
+  #mayRetry({ closing, ended, parkedAtMs, tracking }: Session): boolean {
+    const { clientMemory, turnMs } = this.#host;
+    if (closing || ended || (tracking !== null && tracking.mode.reads !== 'all')) return false;
+    return this.reply.exceedsBudget && clientMemory.retries.mayWait(parkedAtMs, turnMs);
   }
 
   /**
@@ -217,6 +242,7 @@ export class Runner implements CommandContext {
     this.#paused = null;
     this.#host.pushes.reattachUndecided(paused.pushes);
     const from = this.switchTo(session, args);
+    this.reply.exceededLimit = null;
     this.scripts.resume();
     if (this.scripts.paused) {
       this.#pause(session, entry, args);
@@ -232,6 +258,8 @@ export class Runner implements CommandContext {
     this.#finish(session, entry, args, from);
     if (session.ended) return;
     this.#host.awaitTurn(session);
+    if (session.parked) return;
+    session.parkedAtMs = 0;
     this.#host.resumeLater(session);
   }
 
@@ -318,6 +346,7 @@ export class Runner implements CommandContext {
       return;
     }
     const modified = transaction.anyModified(this.keyspace);
+    const { isWatching } = transaction;
     session.unwatch();
     if (modified) {
       reply.nullArray();
@@ -344,7 +373,9 @@ export class Runner implements CommandContext {
       break;
     }
     this.args = args;
-    transaction.close();
+    // A second run would have no watched keys, and would repeat a change of the connection's state.
+    this.#keptTransaction = !isWatching && this.#mayRetry(session) && transaction.isOnlyAboutKeys;
+    if (!this.#keptTransaction) transaction.close();
   }
 
   /** Replaces the reply at `from` with the error at `errorAt`. Applications do not expect EXEC to run in part. */
@@ -352,6 +383,7 @@ export class Runner implements CommandContext {
     const { reply, session } = this;
     const error = budgetErrorAt(reply, errorAt);
     reply.overflowed = false;
+    reply.exceededLimit ??= 'budget';
     reply.replaceWithError(from, execAbort(error));
     if (this.scripts.failedRollback === null) this.#unit.rollBack();
     // The client would not know that it has subscribed.

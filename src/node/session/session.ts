@@ -507,7 +507,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     }
     admitKnown(this, this.host, entry, args);
     if (!this.input.stopped) this.host.waits.delete(this);
-    if (!this.parked) this.parkedAtMs = 0;
+    if (!this.parked && !this.inLongScript) this.parkedAtMs = 0;
   }
 
   /** The host has not resumed the parked command yet. */

@@ -83,6 +83,11 @@ export class Transaction {
     return this.entries.some((entry) => entry.touchesKeyspace);
   }
 
+  /** Each queued command names keys or is a script, so none changes the state of the connection. */
+  get isOnlyAboutKeys(): boolean {
+    return this.entries.every((entry) => entry.hasKeys);
+  }
+
   /** The arguments of the queued command with this index. They are valid until the next call. */
   argsAt(index: number): Arguments {
     invariant(this.#args !== null, 'a command is queued');

@@ -105,6 +105,7 @@ export const LOADS: readonly Load[] = [
     forms: SERIES.forms,
     rows: ['one reply'],
     limit: 44 * MIB,
+    extraScales: [0.95],
     commands: largeReply,
   },
   {

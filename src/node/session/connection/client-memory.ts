@@ -22,6 +22,7 @@
  */
 
 import { MemoryShare, type MemoryUser, UNCOUNTED_BYTES } from './memory-share.ts';
+import { ReplyRetries } from './reply-retries.ts';
 import { RequestQueue } from './request-queue.ts';
 import { Stalls } from './stalls.ts';
 import type { Waits } from './waits.ts';
@@ -99,6 +100,7 @@ export class ClientMemory {
   isInputTight = false;
   isOver = false;
   readonly requests = new RequestQueue(this);
+  readonly retries: ReplyRetries;
   readonly #waits: Waits;
   readonly #all = new Set<MemoryShare>();
   readonly #stalls = new Stalls();
@@ -135,6 +137,7 @@ export class ClientMemory {
 
   constructor(limits: () => ClientMemoryLimits, waits: Waits) {
     this.#waits = waits;
+    this.retries = new ReplyRetries(waits);
     this.#limits = limits;
   }
 
@@ -171,7 +174,14 @@ export class ClientMemory {
 
   /** {@link enforce} has work to do. */
   get isContended(): boolean {
-    return this.#holdsAll || this.#isRationed || this.requests.waitingCount > 0;
+    return (
+      this.#holdsAll || this.#isRationed || this.requests.waitingCount > 0 || this.retries.isAwaited
+    );
+  }
+
+  /** A request or a reply waits for the process to free memory. */
+  get isStarved(): boolean {
+    return this.requests.isStarved || this.retries.isAwaited;
   }
 
   /** The size of the largest received request that can run in the free memory now. */
@@ -275,6 +285,11 @@ export class ClientMemory {
       this.#evictLargest(this.#large, this.#limitedBytes - this.#ordinaryLimitBytes / 2);
     if (this.isOver && this.#heldMs >= MAX_OVER_MS && !this.#isRationed)
       this.#rationedLimitBytes = (this.#limitedBytes + this.#ceilingBytes) / 2;
+  }
+
+  /** Call it at each tick. Replies do not wait while memory is rationed, because they have waited in step 3. */
+  checkRetries(nowMs: number, isShort: boolean): void {
+    this.retries.tick(nowMs, isShort && !this.#isRationed, this.#bufferBytes - this.#inputBytes);
   }
 
   /** Lets waiting connections continue for as long as memory is available. */

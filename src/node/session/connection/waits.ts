@@ -22,6 +22,8 @@ const REASONS = [
   /** The keyspace or the process has no memory for a write. */
   'memory',
   'client_memory',
+  /** The command has run, but its reply did not fit into the free memory. */
+  'reply_memory',
 ] as const;
 
 export type WaitReason = (typeof REASONS)[number];

@@ -213,6 +213,11 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     if (this.clientMemory.isContended) this.clientMemory.enforce(nowMs);
     this.#logEvictions(nowMs);
     updateMemoryLimits(this);
+    const { replyBytes } = this.budget;
+    this.clientMemory.checkRetries(
+      nowMs,
+      this.replies.maxBytes < replyBytes || this.runner.scripts.hasLoweredLimit(replyBytes),
+    );
     if (!this.gate.delaysGrowth) this.waits.release('memory');
     this.pushes.tick(nowMs);
     this.proxying.tick(nowMs);

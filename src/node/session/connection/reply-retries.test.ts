@@ -1,0 +1,116 @@
+/** Tests that a reply which fits its limit waits for the memory of other replies (L3), and takes effect once (L1). */
+import { expect, test } from 'vitest';
+import { type TestClient, TestHost } from '#node/session/testing/host.ts';
+
+const MIB = 2 ** 20;
+const KEYS = Array.from({ length: 10 }, () => 'mib');
+const TAKE = "return {redis.call('LPOP', 'queue'), redis.call('MGET', unpack(ARGV))}";
+
+function pass(host: TestHost, durationMs: number, step?: () => void): void {
+  for (let left = durationMs; left > 0; left -= 10) {
+    step?.();
+    host.nowMs += 10;
+    host.member.tick();
+    host.turn();
+  }
+}
+
+/** Returns a member whose free memory affords replies of 8 MiB, because it is sending one of `unsentBytes`. */
+function shortOfMemory(unsentBytes = 6 * MIB) {
+  const host = new TestHost();
+  host.clusterMode = false;
+  const { serving } = host;
+  serving.budget = { ...serving.budget, clientBytes: 80 * MIB, replyBytes: 12 * MIB };
+  const [reader, client, other] = [host.connect(), host.connect(), host.connect()];
+  other.send('SET', 'mib', new Uint8Array(MIB));
+  other.send('RPUSH', 'queue', 'a', 'b');
+  const setUnsent = (bytes: number): void => {
+    reader.connection.bufferedBytes = bytes;
+    reader.session.memory.measure();
+  };
+  setUnsent(unsentBytes);
+  serving.clientMemory.freeBytes = 20 * MIB;
+  pass(host, 20);
+  const free = (): void => {
+    setUnsent(0);
+    serving.clientMemory.freeBytes = 200 * MIB;
+    pass(host, 50);
+  };
+  return { host, client, other, setUnsent, free };
+}
+
+function transact(client: TestClient, ...commands: string[][]): string {
+  for (const command of [['MULTI'], ...commands]) client.send(...command);
+  return client.send('EXEC');
+}
+
+const FORMS = [
+  ['a read', (client) => client.send('MGET', ...KEYS), 2],
+  ['a reading transaction', (client) => transact(client, ['MGET', ...KEYS]), 2],
+  ['a transaction', (client) => transact(client, ['LPOP', 'queue'], ['MGET', ...KEYS]), 1],
+  ['a script', (client) => client.send('EVAL', TAKE, '0', ...KEYS), 1],
+] as const satisfies [string, (client: TestClient) => string, number][];
+
+test.for(FORMS)('%s waits alone for the memory of another reply', ([, send, left]) => {
+  const { host, client, other, free } = shortOfMemory();
+  expect(send(client) + client.send('PING')).toBe('');
+  pass(host, 1000);
+  expect([client.connection.take(), other.send('LLEN', 'queue')]).toEqual(['', ':2\r\n']);
+  expect(host.serving.clientMemory.isStarved).toBe(true);
+  free();
+  const reply = client.connection.take();
+  expect([reply[0], Math.floor(reply.length / MIB), reply.slice(-7)]).toEqual([
+    '*',
+    10,
+    '+PONG\r\n',
+  ]);
+  expect(other.send('LLEN', 'queue')).toBe(`:${left}\r\n`);
+});
+
+test.for(FORMS)('%s is refused after 5 s if the other reader has stalled', ([, send]) => {
+  const { host, client, other } = shortOfMemory();
+  send(client);
+  pass(host, 5100);
+  expect(client.connection.take()).toMatch(/^-.*exceeds/);
+  expect([client.send('PING'), other.send('LLEN', 'queue')]).toEqual(['+PONG\r\n', ':2\r\n']);
+});
+
+test.for(FORMS)('%s is refused at once if no reply will free memory', ([, send]) => {
+  expect(send(shortOfMemory(0).client)).toMatch(/^-.*exceeds/);
+});
+
+test('the wait ends although large replies continue', () => {
+  const { host, client, setUnsent } = shortOfMemory();
+  let step = 0;
+  const reading = (): void => setUnsent((5 + (step++ % 2)) * MIB);
+  client.send('MGET', ...KEYS);
+  pass(host, 29_000, reading);
+  expect(client.connection.take()).toBe('');
+  pass(host, 7000, reading);
+  expect(client.connection.take()).toMatch(/^-ERR reply exceeds/);
+});
+
+test('a command that a second run would change is refused at once', () => {
+  const { client } = shortOfMemory();
+  expect(transact(client, ['SELECT', '0'], ['MGET', ...KEYS])).toMatch(/^-.*exceeds/);
+  client.send('WATCH', 'queue');
+  expect(transact(client, ['LPOP', 'queue'], ['MGET', ...KEYS])).toMatch(/^-EXECABORT/);
+  expect(client.send('EXEC')).toMatch(/without MULTI/);
+});
+
+test('a script that has published a message does not run again', () => {
+  const { client, other, free } = shortOfMemory();
+  other.send('SUBSCRIBE', 'news');
+  const script = "redis.call('PUBLISH', 'news', 'x') return redis.call('MGET', unpack(ARGV))";
+  expect(client.send('EVAL', script, '0', ...KEYS)).toMatch(/^-/);
+  free();
+  expect(other.connection.take().match(/message/g)).toHaveLength(1);
+});
+
+test('CLIENT REPLY SKIP applies to the run that succeeds', () => {
+  const { client, free } = shortOfMemory();
+  client.send('CLIENT', 'REPLY', 'SKIP');
+  client.send('MGET', ...KEYS);
+  free();
+  expect(client.connection.take() + client.send('PING')).toBe('+PONG\r\n');
+});

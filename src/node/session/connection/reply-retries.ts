@@ -1,0 +1,51 @@
+/**
+ * Defers the commands whose replies did not fit while the replies of other commands took the free memory (rule L3 in
+ * docs/internals/sessions.md). The size of a reply is unknown until its command has run, so such a command runs again.
+ * All other commands continue meanwhile.
+ */
+import type { Waiter, Waits } from './waits.ts';
+
+/** Less unsent output than this frees too little memory to wait for. */
+const LARGE_OUTPUT_BYTES = 4 * 1024 * 1024;
+/** Commands wait for this long after the large output has last changed. */
+const PATIENCE_MS = 5000;
+/** The longest wait of one command, if large replies never end. */
+const MAX_WAIT_MS = 30_000;
+
+export class ReplyRetries {
+  /** The limits on replies are lowered, but are expected to rise again. */
+  expectsMemory = false;
+  readonly #waits: Waits;
+  #outputBytes = 0;
+  #changedAtMs = Number.NEGATIVE_INFINITY;
+  #releasedAtMs = 0;
+
+  constructor(waits: Waits) {
+    this.#waits = waits;
+  }
+
+  get isAwaited(): boolean {
+    return this.#waits.count('reply_memory') > 0;
+  }
+
+  /** @param parkedAtMs when the command first waited; 0 if it has not. */
+  mayWait(parkedAtMs: number, nowMs: number): boolean {
+    return this.expectsMemory && (parkedAtMs === 0 || nowMs - parkedAtMs < MAX_WAIT_MS);
+  }
+
+  add(waiter: Waiter): void {
+    this.#waits.add(waiter, 'reply_memory');
+  }
+
+  /** @param isShort a limit on replies is below its guarantee. */
+  tick(nowMs: number, isShort: boolean, outputBytes: number): void {
+    const isLarge = Math.max(outputBytes, this.#outputBytes) > LARGE_OUTPUT_BYTES;
+    if (isLarge && outputBytes !== this.#outputBytes) this.#changedAtMs = nowMs;
+    this.#outputBytes = outputBytes;
+    this.expectsMemory = isShort && nowMs - this.#changedAtMs < PATIENCE_MS;
+    if (this.expectsMemory && nowMs - this.#releasedAtMs < PATIENCE_MS) return;
+    this.#releasedAtMs = nowMs;
+    // The limits are measured again before the next command gets the freed memory.
+    this.#waits.release('reply_memory', isShort ? Number.POSITIVE_INFINITY : 1);
+  }
+}
