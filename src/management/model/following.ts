@@ -1,5 +1,5 @@
 /** Summarizes how a cluster follows another database, and which writes a promotion may lose. Times are in RFC 3339. */
-import type { FollowPhase, FollowStatus } from '#api/follow/status.ts';
+import { type FollowPhase, type FollowStatus, NO_ROOM } from '#api/follow/status.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 
 export type FollowView = FollowStatus &
@@ -25,7 +25,14 @@ export function followView({
 }): FollowView | null {
   if (status?.follow === undefined) return null;
   const { source = 'its source', findings = [], streams = [] } = status.follow;
-  return { ...status.follow, source, findings, streams };
+  const isPast = status.follow.phase === 'promoted';
+  return { ...status.follow, source, findings: isPast ? findings.map(dated) : findings, streams };
+}
+
+/** The warning about a full shard stays as a record, although memory may have been added since. */
+function dated(finding: FollowView['findings'][number]): FollowView['findings'][number] {
+  if (finding.code !== NO_ROOM) return finding;
+  return { ...finding, message: `${finding.message} (measured before the promotion)` };
 }
 
 /** Returns true from the preflight check or the demotion until the promotion is complete. */

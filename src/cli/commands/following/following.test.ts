@@ -171,8 +171,8 @@ test('a forced promotion warns of evictions before the confirmation and in its r
   putFollower({ findings });
   operatorReports('promote', 'Done', { ...FORCED, findings });
   const { stdout, stderr } = await kube.runLine('promote shop --force --yes');
-  expect(stderr).toContain('Warning: evicts');
-  expect(stdout).toContain('Warning: evicts');
+  expect(stderr).toContain('Warning: evicts\n');
+  expect(stdout).toContain('Warning: evicts (measured before the promotion)');
   expect(stdout).toMatch(/^shop is promoted, but a shard is full\n/);
 });
 
