@@ -83,6 +83,29 @@ test(
   },
 );
 
+test(
+  'a cluster that restarts without its source is never reported as replicating',
+  SLOW,
+  async () => {
+    const { redis, spec } = await redisWithCounter();
+    const directory = dataFolder();
+    const first = localCluster(directory, 'shop', spec);
+    await first.start();
+    await vi.waitUntil(() => first.following.condition?.reason === 'Replicating', PATIENTLY);
+    await first.stop();
+    await redis.stop();
+    const second = localCluster(directory, 'shop', spec);
+    await second.start();
+    // The control plane writes this file, and without it `status` would fail for another reason.
+    do {
+      writeFile(clusterFiles(directory, 'shop').problems, '[]');
+      await expect(holdfast(directory, 'status', 'shop')).rejects.toMatchObject({
+        cause: { code: 1 },
+      });
+    } while (second.following.condition?.reason === 'Replicating');
+  },
+);
+
 test.runIf(IS_FULL)('a migration continues after a restart in each phase', SLOW, async () => {
   const { redis, spec } = await redisWithCounter();
   const directory = dataFolder();

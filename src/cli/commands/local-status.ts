@@ -31,6 +31,9 @@ async function printStatus(directory: string, name: string, options: ParsedFlags
   // The captures of a following cluster start at its promotion.
   const closed = follow && condition.reason !== 'Promoted' ? 0 : (captures?.closedStreams ?? 0);
   const problems = running ? [...problemsOf(inspected, closed), ...readProblems(files)] : [];
+  const isConnecting = !isRunning(record) || record.isConnecting === true;
+  if (running && condition?.reason === 'Replicating' && isConnecting)
+    problems.push('the replicator is not connected to the source yet');
   const healthy =
     running && problems.length === 0 && (!follow || HEALTHY_REASONS.includes(condition.reason));
   const stopped = follow ? 'not running; this is its last state' : 'not running';

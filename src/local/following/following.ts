@@ -151,7 +151,9 @@ export class Following {
     const standby = namedStandby(given, this.#record, request);
     const definition = withStandby(given, standby);
     const plan = this.#plan({ ...cluster, definition }, request);
-    this.#store({ ...recordOf(definition, plan, this.#record), standby });
+    const { replicator } = this.#observed;
+    const isConnecting = replicator === null || replicator.isConnecting === true;
+    this.#store({ ...recordOf(definition, plan, this.#record), standby, isConnecting });
     this.#poll ??= setTimeout(() => void this.#pollRequest(), REQUEST_POLL_MS).unref();
     await this.#perform({ ...cluster, definition }, plan);
   }

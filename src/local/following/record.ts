@@ -25,6 +25,8 @@ export interface FollowRecord {
   readonly status: FollowStatus | undefined;
   readonly condition: FollowCondition | null;
   readonly commands: CommandsRun;
+  /** The replicator is silent or has not reached its source. The condition tolerates that until an error occurs. */
+  readonly isConnecting?: boolean;
 }
 
 export interface FollowRequest extends FollowCommand {

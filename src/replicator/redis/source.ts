@@ -52,6 +52,10 @@ export class RedisSource implements Source {
     return blocked?.problem ?? this.#group?.problem ?? this.#definitions?.problem ?? null;
   }
 
+  get isConnecting(): boolean {
+    return this.#group?.streams.some(({ receiver }) => receiver.address === '') ?? true;
+  }
+
   get warnings(): readonly Finding[] {
     return this.#definitions?.warnings ?? [];
   }

@@ -89,6 +89,7 @@ export class Replication {
       lagMs: times.length === 0 ? null : Math.max(0, Date.now() - Math.min(...times)),
       error: this.#target?.error ?? this.#source.error ?? this.#error.value,
       stopReason: this.#stopReason,
+      ...(this.#source.isConnecting === true && { isConnecting: true }),
       ...(this.fence?.undo ? { fence: this.fence.undo } : {}),
     };
   }

@@ -36,6 +36,7 @@ export interface Source {
   readonly warnings?: readonly Finding[];
   /** True while a demoted cluster waits for the promotion of its standby. */
   readonly isDemoted?: boolean;
+  readonly isConnecting?: boolean;
   readonly fence?: SourceFence;
   check(signal: AbortSignal): Promise<readonly Finding[]>;
   seed(signal: AbortSignal): Promise<InitialCopy>;
