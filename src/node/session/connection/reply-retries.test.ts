@@ -98,13 +98,20 @@ test('a command that a second run would change is refused at once', () => {
   expect(client.send('EXEC')).toMatch(/without MULTI/);
 });
 
-test('a script that has published a message does not run again', () => {
-  const { client, other, free } = shortOfMemory();
-  other.send('SUBSCRIBE', 'news');
-  const script = "redis.call('PUBLISH', 'news', 'x') return redis.call('MGET', unpack(ARGV))";
-  expect(client.send('EVAL', script, '0', ...KEYS)).toMatch(/^-/);
-  free();
-  expect(other.connection.take().match(/message/g)).toHaveLength(1);
+const PUBLISHING = [
+  "redis.call('PUBLISH', 'news', 'x') return redis.call('MGET', unpack(ARGV))",
+  "redis.pcall('MGET', unpack(ARGV)) return redis.call('PUBLISH', 'news', 'x')",
+  "redis.call('PUBLISH', 'news', 'x') local mib = redis.call('GET', 'mib') local all = {} for i = 1, #ARGV do all[i] = mib end return all",
+];
+
+test.for(PUBLISHING)('only a run that succeeds delivers its message: %s', (script) => {
+  for (const waits of [true, false]) {
+    const { client, other, free } = shortOfMemory(waits ? 6 * MIB : 0);
+    other.send('SUBSCRIBE', 'news');
+    expect(client.send('EVAL', script, '0', ...KEYS).slice(0, 1)).toBe(waits ? '' : '-');
+    free();
+    expect(other.connection.take().match(/message/g) ?? []).toHaveLength(waits ? 1 : 0);
+  }
 });
 
 test('CLIENT REPLY SKIP applies to the run that succeeds', () => {

@@ -115,6 +115,7 @@ export class ScriptRunner implements LuaHost {
   #isKilled = false;
   /** The script or one of its commands has exceeded a limit that Redis does not have. */
   #hasExceeded = false;
+  #hasPublished = false;
   /** The number of pushes from earlier commands in the same EXEC. */
   #pushesBefore = 0;
   /** The state of the keyspace when the script was paused. */
@@ -222,6 +223,7 @@ export class ScriptRunner implements LuaHost {
     this.#endedWith = null;
     this.#isKilled = false;
     this.#hasExceeded = false;
+    this.#hasPublished = false;
     this.#mayPause = !session.inTransaction;
     this.#pushesBefore = session.inTransaction ? this.#host.pushes.undecidedCount : 0;
     this.#engineBytesAtStart = call.engine.bytes.length;
@@ -316,7 +318,7 @@ export class ScriptRunner implements LuaHost {
       return;
     }
     // Redis has no such limit, so neither the script's writes nor the rest of its transaction are prepared for it.
-    if (this.#hasExceeded && (this.#budget.hasWritten || this.#runner.session.inTransaction)) {
+    if (this.#hasExceeded && (this.#hasActed || this.#runner.session.inTransaction)) {
       const hasReturned = outcome === 'done' || outcome === 'recovered';
       this.#fail(hasReturned ? ERRORS.scriptTooLarge : errorOf(engine));
       return;
@@ -325,7 +327,7 @@ export class ScriptRunner implements LuaHost {
       this.#host.statistics.uncountError(errorCode(engine.bytes, engine.replyStart));
     }
     reply.raw(engine.bytes, engine.replyStart, engine.replyEnd);
-    if (reply.overflowed && this.#budget.hasWritten) {
+    if (reply.overflowed && this.#hasActed) {
       reply.overflowed = false;
       this.#hasExceeded = true;
       this.#fail(MEMORY_ERRORS.reply(reply.maxBytes));
@@ -348,6 +350,11 @@ export class ScriptRunner implements LuaHost {
     this.#leftGarbage = true;
     // The next tick frees the interpreter.
     this.#budget.awaitsTick = true;
+  }
+
+  /** The script has done something that a rollback undoes. */
+  get #hasActed(): boolean {
+    return this.#hasPublished || this.#budget.hasWritten;
   }
 
   #endAsTooLarge(): void {
@@ -417,6 +424,7 @@ export class ScriptRunner implements LuaHost {
         : this.#admission.admitCommand(session, entry, args);
     if (refusal === null) {
       this.#runner.callWithin(entry, args, reply);
+      this.#hasPublished ||= entry.isAboutChannels && entry.mayReplicate;
     } else {
       this.#host.statistics.rejected[entry.id]++;
       const { isTooLarge } = this.#admission;
@@ -440,11 +448,11 @@ export class ScriptRunner implements LuaHost {
     if (reply.overflowed || (isLarge && reply.length > this.limitBytes + this.#spareBytes)) {
       reply.clear();
       reply.limitError(ERRORS.replyTooLargeForScript);
-      if (this.#budget.hasWritten) this.end(ERRORS.replyTooLargeForScript);
+      if (this.#hasActed) this.end(ERRORS.replyTooLargeForScript);
     }
     // Redis has no such limit, so no write is safe, even after the script has caught the error.
     this.#hasExceeded ||= reply.exceedsBudget;
-    if (this.#hasExceeded && this.#budget.hasWritten) this.#endAsTooLarge();
+    if (this.#hasExceeded && this.#hasActed) this.#endAsTooLarge();
     const pushedBytes = pushes.madeBytes - pushedBefore;
     if ((entry.isWrite || pushedBytes > 0) && !this.#budget.checkMemory(entry, pushedBytes)) {
       this.#endAsTooLarge();
