@@ -7,6 +7,7 @@ import { storedNameIn, clientNameStart, physicalDbOfKey } from '#storage/keyspac
 import { COMPACT_LEVEL } from '#storage/keyspace/effects/effects.ts';
 import type { Keyspace, WatchToken } from '#storage/keyspace/keyspace.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
+import { isFunctionCall } from './connection/reply-retries.ts';
 
 /** The cost of a queued argument besides its bytes: its position here, and its overhead once it is stored. */
 const ARGUMENT_BYTES = 24;
@@ -83,9 +84,9 @@ export class Transaction {
     return this.entries.some((entry) => entry.touchesKeyspace);
   }
 
-  /** Each queued command names keys or is a script, so none changes the state of the connection. */
+  /** No queued command changes the state of the connection or of a function library, which a rollback would keep. */
   get isOnlyAboutKeys(): boolean {
-    return this.entries.every((entry) => entry.hasKeys);
+    return this.entries.every((entry) => entry.hasKeys && !isFunctionCall(entry));
   }
 
   /** The arguments of the queued command with this index. They are valid until the next call. */

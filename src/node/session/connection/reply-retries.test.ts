@@ -98,6 +98,15 @@ test('a command that a second run would change is refused at once', () => {
   expect(client.send('EXEC')).toMatch(/without MULTI/);
 });
 
+test.for(['FCALL', 'FCALL_RO'])('%s runs once, because its library has state', (name) => {
+  const { client } = shortOfMemory();
+  const callback = "function(_, keys) return redis.call('MGET', unpack(keys)) end";
+  const code = `#!lua name=lib\nredis.register_function{function_name='get', callback=${callback}, flags={'no-writes'}}`;
+  expect(client.send('FUNCTION', 'LOAD', code)).toContain('lib');
+  expect(client.send(name, 'get', '0', ...KEYS)).toMatch(/^-.*exceeds/);
+  expect(transact(client, [name, 'get', '0', ...KEYS])).toMatch(/-.*exceeds/);
+});
+
 const PUBLISHING = [
   "redis.call('PUBLISH', 'news', 'x') return redis.call('MGET', unpack(ARGV))",
   "redis.pcall('MGET', unpack(ARGV)) return redis.call('PUBLISH', 'news', 'x')",

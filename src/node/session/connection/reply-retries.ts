@@ -3,6 +3,7 @@
  * docs/internals/sessions.md). The size of a reply is unknown until its command has run, so such a command runs again.
  * All other commands continue meanwhile.
  */
+import type { CommandEntry } from '#engine/commands/command-index.ts';
 import type { Waiter, Waits } from './waits.ts';
 
 /** Less unsent output than this frees too little memory to wait for. */
@@ -11,6 +12,11 @@ const LARGE_OUTPUT_BYTES = 4 * 1024 * 1024;
 const PATIENCE_MS = 5000;
 /** The longest wait of one command, if large replies never end. */
 const MAX_WAIT_MS = 30_000;
+
+/** A rollback does not restore the variables of a function's library, so a second run could differ. */
+export function isFunctionCall({ name }: Pick<CommandEntry, 'name'>): boolean {
+  return name === 'fcall' || name === 'fcall_ro';
+}
 
 export class ReplyRetries {
   /** The limits on replies are lowered, but are expected to rise again. */
