@@ -27,7 +27,7 @@ import { admitCapturedKeys } from './admission/captured-keys.ts';
 import { ColdKeys } from './admission/cold-keys.ts';
 import { Waker, type WakerHost } from './blocking/waker.ts';
 import { admitKeys, errorCode } from './checks.ts';
-import { isFunctionCall } from './connection/reply-retries.ts';
+import { isRepeatable } from './connection/reply-retries.ts';
 import { ExecutionUnit, type UnitHost } from './execution-unit.ts';
 import type { Scheduler, ShardState, UnitBoundaries } from './host.ts';
 import type { Monitors } from './push/monitors.ts';
@@ -198,10 +198,8 @@ export class Runner implements CommandContext {
   /** Parks the command if it has failed only for lack of free memory, and has changed nothing. */
   #retryLater(session: Session, entry: CommandEntry, args: Arguments, from: number): void {
     const { retries } = this.#host.clientMemory;
-    const isRepeatable = entry.isExec
-      ? this.#keptTransaction
-      : entry.touchesKeyspace && !isFunctionCall(entry);
-    if (isRepeatable && this.#mayRetry(session) && this.#unit.withdraw(session, entry, from)) {
+    const repeats = this.#keptTransaction || (entry.touchesKeyspace && isRepeatable(entry));
+    if (repeats && this.#mayRetry(session) && this.#unit.withdraw(session, entry, from)) {
       session.park(entry, args);
       retries.add(session);
     } else if (this.#keptTransaction) {
@@ -375,8 +373,8 @@ export class Runner implements CommandContext {
       break;
     }
     this.args = args;
-    // A second run would have no watched keys, and would repeat a change of the connection's state.
-    this.#keptTransaction = !isWatching && this.#mayRetry(session) && transaction.isOnlyAboutKeys;
+    // A second run would have no watched keys.
+    this.#keptTransaction = !isWatching && this.#mayRetry(session) && transaction.isRepeatable;
     if (!this.#keptTransaction) transaction.close();
   }
 

@@ -7,7 +7,7 @@ import { storedNameIn, clientNameStart, physicalDbOfKey } from '#storage/keyspac
 import { COMPACT_LEVEL } from '#storage/keyspace/effects/effects.ts';
 import type { Keyspace, WatchToken } from '#storage/keyspace/keyspace.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
-import { isFunctionCall } from './connection/reply-retries.ts';
+import { isRepeatable } from './connection/reply-retries.ts';
 
 /** The cost of a queued argument besides its bytes: its position here, and its overhead once it is stored. */
 const ARGUMENT_BYTES = 24;
@@ -84,9 +84,9 @@ export class Transaction {
     return this.entries.some((entry) => entry.touchesKeyspace);
   }
 
-  /** No queued command changes the state of the connection or of a function library, which a rollback would keep. */
-  get isOnlyAboutKeys(): boolean {
-    return this.entries.every((entry) => entry.hasKeys && !isFunctionCall(entry));
+  /** The queue can run again after a rollback. */
+  get isRepeatable(): boolean {
+    return this.entries.every(isRepeatable);
   }
 
   /** The arguments of the queued command with this index. They are valid until the next call. */

@@ -1,6 +1,7 @@
 /** Tests that a reply which fits its limit waits for the memory of other replies (L3), and takes effect once (L1). */
 import { expect, test } from 'vitest';
 import { type TestClient, TestHost } from '#node/session/testing/host.ts';
+import { isRepeatable } from './reply-retries.ts';
 
 const MIB = 2 ** 20;
 const KEYS = Array.from({ length: 10 }, () => 'mib');
@@ -105,6 +106,14 @@ test.for(['FCALL', 'FCALL_RO'])('%s runs once, because its library has state', (
   expect(client.send('FUNCTION', 'LOAD', code)).toContain('lib');
   expect(client.send(name, 'get', '0', ...KEYS)).toMatch(/^-.*exceeds/);
   expect(transact(client, [name, 'get', '0', ...KEYS])).toMatch(/-.*exceeds/);
+});
+
+test('no command that reads a search cursor or changes the connection runs again', () => {
+  const repeated = new TestHost().node.commands.commands.filter(isRepeatable);
+  const groups = repeated.map(({ spec }) => spec.group);
+  expect(groups).toContain('string');
+  expect(groups.filter((group) => ['connection', 'pubsub', 'server'].includes(group))).toEqual([]);
+  expect(repeated.map(({ name }) => name)).not.toContain('ft.cursor');
 });
 
 const PUBLISHING = [

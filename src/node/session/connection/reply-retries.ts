@@ -13,9 +13,15 @@ const PATIENCE_MS = 5000;
 /** The longest wait of one command, if large replies never end. */
 const MAX_WAIT_MS = 30_000;
 
-/** A rollback does not restore the variables of a function's library, so a second run could differ. */
-export function isFunctionCall({ name }: Pick<CommandEntry, 'name'>): boolean {
-  return name === 'fcall' || name === 'fcall_ro';
+/**
+ * True for scripts and for commands on keys. Other commands can have state that a rollback does not restore: the
+ * connection's, a search cursor, or the variables of a function's library.
+ */
+export function isRepeatable({
+  name,
+  looksUpKeys,
+}: Pick<CommandEntry, 'name' | 'looksUpKeys'>): boolean {
+  return looksUpKeys || name.startsWith('eval');
 }
 
 export class ReplyRetries {
