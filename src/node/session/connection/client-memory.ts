@@ -130,6 +130,7 @@ export class ClientMemory {
   /** The extended limit; 0 unless memory is rationed. */
   #rationedLimitBytes = 0;
   #checkedAtMs = 0;
+  #checkedEvictions = 0;
   /** How long step 3 has held all clients without a break. */
   #heldMs = 0;
   /** The part of that time since a command could last run. */
@@ -287,9 +288,11 @@ export class ClientMemory {
       this.#rationedLimitBytes = (this.#limitedBytes + this.#ceilingBytes) / 2;
   }
 
-  /** Call it at each tick. Replies do not wait while memory is rationed, because they have waited in step 3. */
+  /** Call it at each tick. Replies do not wait during steps 4 to 7, in which clients fail to read. */
   checkRetries(nowMs: number, isShort: boolean): void {
-    this.retries.tick(nowMs, isShort && !this.#isRationed, this.#bufferBytes - this.#inputBytes);
+    if (this.#isRationed || this.evictedCount > this.#checkedEvictions) this.retries.suspend(nowMs);
+    this.#checkedEvictions = this.evictedCount;
+    this.retries.tick(nowMs, isShort, this.#bufferBytes - this.#inputBytes);
   }
 
   /** Lets waiting connections continue for as long as memory is available. */

@@ -80,6 +80,19 @@ test.for(FORMS)('%s is refused at once if no reply will free memory', ([, send])
   expect(send(shortOfMemory(0).client)).toMatch(/^-.*exceeds/);
 });
 
+test('no reply waits after a client was closed to free memory', () => {
+  const { host, client, other } = shortOfMemory();
+  expect(client.send('MGET', ...KEYS)).toBe('');
+  const stalled = host.connect();
+  stalled.connection.bufferedBytes = 100 * MIB;
+  stalled.session.memory.update();
+  expect(host.serving.clientMemory.evictedCount).toBeGreaterThan(0);
+  stalled.session.closed();
+  pass(host, 50);
+  expect(client.connection.take()).toMatch(/^-ERR reply exceeds/);
+  expect(other.send('MGET', ...KEYS)).toMatch(/^-ERR reply exceeds/);
+});
+
 test('the wait ends although large replies continue', () => {
   const { host, client, setUnsent } = shortOfMemory();
   let step = 0;

@@ -12,6 +12,7 @@ const LARGE_OUTPUT_BYTES = 4 * 1024 * 1024;
 const PATIENCE_MS = 5000;
 /** The longest wait of one command, if large replies never end. */
 const MAX_WAIT_MS = 30_000;
+const SUSPENSION_MS = 10_000;
 
 /**
  * True for scripts and for commands on keys. Other commands can have state that a rollback does not restore: the
@@ -31,6 +32,7 @@ export class ReplyRetries {
   #outputBytes = 0;
   #changedAtMs = Number.NEGATIVE_INFINITY;
   #releasedAtMs = 0;
+  #suspendedUntilMs = 0;
 
   constructor(waits: Waits) {
     this.#waits = waits;
@@ -49,15 +51,21 @@ export class ReplyRetries {
     this.#waits.add(waiter, 'reply_memory');
   }
 
+  /** Ends all waits for a while. If clients do not read, serving each of them in turn would prolong the overload. */
+  suspend(nowMs: number): void {
+    this.#suspendedUntilMs = nowMs + SUSPENSION_MS;
+  }
+
   /** @param isShort a limit on replies is below its guarantee. */
   tick(nowMs: number, isShort: boolean, outputBytes: number): void {
+    const isSuspended = nowMs < this.#suspendedUntilMs;
     const isLarge = Math.max(outputBytes, this.#outputBytes) > LARGE_OUTPUT_BYTES;
     if (isLarge && outputBytes !== this.#outputBytes) this.#changedAtMs = nowMs;
     this.#outputBytes = outputBytes;
-    this.expectsMemory = isShort && nowMs - this.#changedAtMs < PATIENCE_MS;
+    this.expectsMemory = isShort && !isSuspended && nowMs - this.#changedAtMs < PATIENCE_MS;
     if (this.expectsMemory && nowMs - this.#releasedAtMs < PATIENCE_MS) return;
     this.#releasedAtMs = nowMs;
     // The limits are measured again before the next command gets the freed memory.
-    this.#waits.release('reply_memory', isShort ? Number.POSITIVE_INFINITY : 1);
+    this.#waits.release('reply_memory', isShort || isSuspended ? Number.POSITIVE_INFINITY : 1);
   }
 }
