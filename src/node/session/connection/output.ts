@@ -90,8 +90,12 @@ export class Output {
 
   /** Selects the buffer before this connection's commands run. */
   begin(): void {
-    if (!this.#pending.empty) return;
     const shared = this.#shared;
+    if (!this.#pending.empty) {
+      // The limit may have been low when the private buffer was selected.
+      if (this.writer.maxBytes < shared.maxBytes) this.writer.maxBytes = shared.maxBytes;
+      return;
+    }
     if (this.#from === this.#end) {
       this.#from = shared.length;
       this.#onceEnd = shared.length;

@@ -80,6 +80,16 @@ test.for(FORMS)('%s is refused at once if no reply will free memory', ([, send])
   expect(send(shortOfMemory(0).client)).toMatch(/^-.*exceeds/);
 });
 
+test('the second run has the restored limit, although an earlier reply is still pending', () => {
+  const { host, client, free } = shortOfMemory();
+  host.durable = true;
+  expect(client.send('LPOP', 'queue') + client.send('MGET', ...KEYS)).toBe('');
+  free();
+  host.durable = false;
+  pass(host, 50);
+  expect(client.connection.take().slice(0, 12)).toBe('$1\r\na\r\n*10\r\n');
+});
+
 test('no reply waits after a client was closed to free memory', () => {
   const { host, client, other } = shortOfMemory();
   expect(client.send('MGET', ...KEYS)).toBe('');
