@@ -54,7 +54,7 @@ export interface ReplicatorStatus {
   /** A fault that the replicator retries, such as an unreachable source or a full target. */
   readonly error: Problem | null;
   readonly stopReason: StopReason | null;
-  /** Present while a Redis source lacks a replication link, which may not have caused an error yet. */
+  /** Present without a replication link or before the first read of an archive, which may not be an error yet. */
   readonly isConnecting?: true;
   /** Present while the source is fenced: the commands that make it writable again. */
   readonly fence?: string;

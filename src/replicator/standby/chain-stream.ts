@@ -35,6 +35,8 @@ export class ChainStream {
   committed: ArchivePosition;
   /** The last poll found no further range. */
   isAtTail = false;
+  /** A request to the archive has succeeded or set `problem`. */
+  hasPolled = false;
   problem: Problem | null = null;
   readonly #options: StreamOptions;
   readonly #reader: ChainReader;
@@ -56,6 +58,7 @@ export class ChainStream {
     while (!this.committed.shard.isRetired) {
       signal.throwIfAborted();
       const range = await this.#read();
+      this.hasPolled = true;
       this.isAtTail = range === null && this.problem === null;
       await (range === null ? sleep(pollMs, undefined, { signal }) : this.#apply(range));
     }

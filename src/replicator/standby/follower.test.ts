@@ -208,6 +208,18 @@ test('a position before the retained ranges stops following', async () => {
   expect(await standby.follow().ended).toMatchObject({ code: 'ArchivePruned' });
 });
 
+test('a follower is connecting until the archive has responded', async () => {
+  const [source, standby] = await seeded([ALL]);
+  const response = Promise.withResolvers<never>();
+  const read = vi.spyOn(source.archive, 'readRange').mockReturnValue(response.promise);
+  const { follower } = standby.follow();
+  await vi.waitUntil(() => read.mock.calls.length > 0, SOON);
+  expect([follower.isConnecting, follower.problem]).toEqual([true, null]);
+  response.reject(new Error('the store is unreachable'));
+  await vi.waitUntil(() => !follower.isConnecting, SOON);
+  expect(follower.problem?.message).toContain('unreachable');
+});
+
 test('a missing or damaged range is reported and never skipped', async () => {
   const [source, standby, shard] = await seeded([ALL]);
   const path = await storeRange(source, shard);

@@ -49,6 +49,11 @@ export class Follower {
     return problems.find(({ code }) => code !== 'AwaitingRelease') ?? problems.at(0) ?? null;
   }
 
+  /** True until the archive has responded or failed. An absent {@link problem} means nothing before that. */
+  get isConnecting(): boolean {
+    return !this.#streams.some(({ hasPolled }) => hasPolled);
+  }
+
   /** The target has everything that the archive holds for every slot. */
   get isAtTail(): boolean {
     return coverAllSlots(this.#streams.filter(({ isAtTail }) => isAtTail));

@@ -41,6 +41,10 @@ export class ArchiveSource implements Source {
     return this.#running?.follower.problem ?? null;
   }
 
+  get isConnecting(): boolean {
+    return this.#running?.follower.isConnecting ?? true;
+  }
+
   get isDemoted(): boolean {
     return decodePositions(this.#target?.positions() ?? {}).some(({ awaited }) => awaited !== null);
   }
