@@ -371,11 +371,12 @@ export class Reconciler {
   /** Computes the settings, and persists them before they are sent to any member. */
   #settingsOf(shards: readonly ShardView[], planned: readonly PlannedShard[]): Settings {
     const { definition, state, tokenTrust } = this.#options;
-    const { parameters } = definition.spec;
+    const { parameters, numShards } = definition.spec;
     const kept = withoutWiderEviction(parameters, state.now.settings?.parameters ?? parameters);
     const members = shards.flatMap((shard) => shard.members);
     const waits =
-      kept !== null && needsPendingShards(planned, members, this.#resharding.mayMigrate(shards));
+      kept !== null &&
+      needsPendingShards(planned, numShards, members, this.#resharding.mayMigrate(shards));
     const { settings, changed } = settingsFor(
       definition.acl,
       withLogRetention(effectiveParameters(waits ? kept : parameters), definition.spec, shards),

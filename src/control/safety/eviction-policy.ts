@@ -12,6 +12,8 @@ type Parameters = Readonly<Record<string, string>>;
 const POLICY = 'maxmemory-policy';
 /** The prefixes of the policies. Each can evict more keys than the one before. */
 const SCOPES = ['noeviction', 'volatile-', 'allkeys-'];
+/** The event that ends the wait of {@link needsPendingShards}. */
+export const SLOTS_MIGRATED = 'every shard has its slots';
 
 /** Returns `wanted` with the applied policy, or null if the wanted policy can evict no additional key. */
 export function withoutWiderEviction(wanted: Parameters, applied: Parameters): Parameters | null {
@@ -23,14 +25,14 @@ export function withoutWiderEviction(wanted: Parameters, applied: Parameters): P
 /**
  * Returns true while a nearly full shard may still pass slots to a shard that has room. A shard without a primary may
  * be either. If all shards are full, only eviction can let the migration finish.
+ * @param numShards the specified count, which exceeds that of `planned` until the scale-out can begin
  */
 export function needsPendingShards(
   planned: readonly PlannedShard[],
+  numShards: number,
   members: readonly { readonly name: string; readonly status: MemberStatus | null }[],
   isMigrating: boolean,
 ): boolean {
-  if (planned.length < 2 || planned.some(({ leaving, slots }) => leaving || slots !== null))
-    return false;
   const ofShard = Map.groupBy(members, ({ status }) => status?.shard);
   const shards = planned.map(({ name, added }) => {
     const seen = ofShard.get(name) ?? [];
@@ -41,11 +43,19 @@ export function needsPendingShards(
       mayHaveRoom: primary === undefined || !isNearlyFull(primary),
     };
   });
+  if (!shards.some(({ mayBeFull }) => mayBeFull)) return false;
+  if (numShards > planned.length) return true;
   return (
+    planned.length > 1 &&
+    planned.every(({ leaving, slots }) => !leaving && slots === null) &&
     (isMigrating || shards.some(({ hasSlots }) => !hasSlots)) &&
-    shards.some(({ mayBeFull }) => mayBeFull) &&
     shards.some(({ mayHaveRoom }) => mayHaveRoom)
   );
+}
+
+/** @param event the event with which the memory arrives */
+export function describeDeferredEviction(event: string): string {
+  return `parameters: ${POLICY} changes after ${event}, because it could evict keys now`;
 }
 
 function scopeOf({ [POLICY]: policy = SCOPES[0] }: Partial<Parameters>): number {

@@ -19,7 +19,7 @@ import {
   whyCapturesDoNotFit,
 } from '#control/capture/decide.ts';
 import { splitNames } from '#control/resources/certificate-names.ts';
-import { withoutWiderEviction } from '#control/safety/eviction-policy.ts';
+import { describeDeferredEviction, withoutWiderEviction } from '#control/safety/eviction-policy.ts';
 import {
   capacityBytesOf,
   dataResources,
@@ -210,8 +210,7 @@ function evaluateEviction(
   const pending = kept === null ? '' : describePendingMemory(observed, spec, wanted);
   if (kept === null || pending === '') return [];
   patch.parameters = kept;
-  const message = `parameters: maxmemory-policy changes after ${pending}, because it could evict keys now`;
-  return [{ reason: 'EvictionRefused', message }];
+  return [{ reason: 'EvictionRefused', message: describeDeferredEviction(pending) }];
 }
 
 function bytesOf(quantity: string): number {

@@ -2,8 +2,8 @@
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { capacityBytesOf, keyMemoryFor } from '#control/resources/memory.ts';
-import { needsPendingShards } from '#control/safety/eviction-policy.ts';
-import { isNearlyFull, whyTooSmall, whyTooSmallForIneligible } from '#control/topology/capacity.ts';
+import { needsPendingShards, SLOTS_MIGRATED } from '#control/safety/eviction-policy.ts';
+import { whyTooSmall, whyTooSmallForIneligible } from '#control/topology/capacity.ts';
 import { parseMemberName } from '#control/topology/members.ts';
 import type { PlannedShard } from '#control/topology/shards.ts';
 import { stringAt } from '#kube/object.ts';
@@ -30,11 +30,7 @@ export function describePendingMemory(
   const isMigrating =
     observed.previous?.pendingUpdates?.resharding !== undefined ||
     members.some(({ status }) => (status?.moves?.slotsToGo ?? 0) > 0);
-  const isPending =
-    numShards > shards.length
-      ? members.some(({ status }) => status?.kind === 'data' && isNearlyFull(status))
-      : needsPendingShards(shards, members, isMigrating);
-  return isPending ? 'every shard has its slots' : '';
+  return needsPendingShards(shards, numShards, members, isMigrating) ? SLOTS_MIGRATED : '';
 }
 
 /** A member that does not respond may be full. */
