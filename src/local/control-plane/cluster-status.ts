@@ -1,10 +1,19 @@
 /** Computes the status of a local cluster, with the conditions and shards of `#control/status`. */
-import { type CLUSTER_CONDITIONS, mergeConditions } from '#api/conditions/conditions.ts';
+import {
+  type CLUSTER_CONDITIONS,
+  isDeferral,
+  mergeConditions,
+} from '#api/conditions/conditions.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import { capturesHealthy } from '#control/capture/condition.ts';
 import { dataResources } from '#control/resources/memory.ts';
+import {
+  describeDeferredEviction,
+  SLOTS_MIGRATED,
+  withoutWiderEviction,
+} from '#control/safety/eviction-policy.ts';
 import {
   aclSynced,
   membersReachable,
@@ -70,7 +79,9 @@ export function clusterStatus(findings: Findings): MemoryClusterStatus {
       ? before.shards.map(stoppedShard)
       : runningShards(facts, cluster);
   const parameterGroup =
-    current !== null && hasSettings(current) ? desired.parameterGroup : groupBefore;
+    current !== null && hasSettings(current) && !defersEviction(current)
+      ? desired.parameterGroup
+      : groupBefore;
   const archive = cluster?.archiving.health(object.status) ?? null;
   const { status: follow, condition: following } = cluster?.following ?? {};
   const acceptance = accepted(findings, current);
@@ -82,7 +93,7 @@ export function clusterStatus(findings: Findings): MemoryClusterStatus {
   };
   const intents = [
     acceptance,
-    ...(acceptance.status === 'True' ? [] : [stalled]),
+    ...(acceptance.status === 'True' || isDeferral(acceptance.reason) ? [] : [stalled]),
     ...memberConditions(findings, facts, current),
     ...(archive === null ? [] : [archive.condition]),
     ...(following ? [following] : []),
@@ -199,10 +210,19 @@ function accepted({ desired: { refusals } }: Findings, current: Observation | nu
     const message = refusals.map((refusal) => refusal.message).join('; ');
     return { type, status: 'False', reason: refusals[0].reason, message };
   }
+  const deferred =
+    current !== null && defersEviction(current) ? [describeDeferredEviction(SLOTS_MIGRATED)] : [];
   if (current !== null && current.refused !== '') {
-    return { type, status: 'False', reason: 'DataTooLarge', message: current.refused };
+    const message = [current.refused, ...deferred].join('; ');
+    return { type, status: 'False', reason: 'DataTooLarge', message };
   }
+  if (deferred.length > 0)
+    return { type, status: 'False', reason: 'EvictionRefused', message: deferred[0] };
   return { type, status: 'True', reason: 'Accepted', message: 'the spec is applied' };
+}
+
+function defersEviction({ definition: { spec }, settings }: Observation): boolean {
+  return settings !== null && withoutWiderEviction(spec.parameters, settings.parameters) !== null;
 }
 
 /** Returns the conditions that the members determine. */
