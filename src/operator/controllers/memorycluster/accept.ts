@@ -379,14 +379,20 @@ function whyMemoryCannotChange(
   );
   if (ofCaptures !== '') return `${stays}: ${ofCaptures}`;
   if (evictsAllKeys(spec.parameters) && !narrowsUnit(observed, is)) return '';
-  const unmeasured = [...observed.records.keys()].filter(
-    (shard) =>
-      !fitsNoNode(observed, sets, shard) &&
+  const unmeasured = [...observed.records.keys()].filter((shard) => {
+    const own = sets.filter(
+      ({ metadata: { labels = {} } }) =>
+        labels[LABELS.shard] === shard && labels[LABELS.component] === 'data',
+    );
+    return (
+      anyMemberExceeds(observed, own, limits.memory) &&
+      !fitsNoNode(observed, own) &&
       !statuses.some(
         (status) =>
           status.shard === shard && status.kind === 'data' && status.isBuildingIndexes !== true,
-      ),
-  );
+      )
+    );
+  });
   if (unmeasured.length > 0)
     return `${stays}: the data size of shard ${truncatedList(unmeasured)} is currently unknown`;
   if (is >= was || !anyMemberExceeds(observed, sets, limits.memory)) return '';
@@ -406,15 +412,11 @@ function anyMemberExceeds(
   return limits.length === 0 || limits.some((one) => bytesOf(one) > bytesOf(limit));
 }
 
-/** Returns true if no data member of the shard can be scheduled. A lower limit may be the only way to start one. */
-function fitsNoNode({ members }: Observed, sets: readonly KubeObject[], shard: string): boolean {
-  const own = sets.filter(
-    ({ metadata: { labels = {} } }) =>
-      labels[LABELS.shard] === shard && labels[LABELS.component] === 'data',
-  );
+/** Returns true if no member in `sets` can be scheduled. A lower limit may be the only way to start one. */
+function fitsNoNode({ members }: Observed, sets: readonly KubeObject[]): boolean {
   return (
-    own.length > 0 &&
-    own.every(({ metadata }) => (members.get(metadata.name)?.pod?.unschedulable ?? '') !== '')
+    sets.length > 0 &&
+    sets.every(({ metadata }) => (members.get(metadata.name)?.pod?.unschedulable ?? '') !== '')
   );
 }
 
