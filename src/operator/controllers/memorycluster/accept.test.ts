@@ -179,7 +179,7 @@ test('a lower memory limit is accepted if the data fits, and then stays accepted
   expect(reasonOf(unscheduled.status, 'Accepted')).toBe('Accepted');
 });
 
-test('a higher memory limit that no member has yet can be reverted, although the shard is full', () => {
+test('a higher memory limit that no member has yet can be reverted, even if the shard is full or down', () => {
   const specWith = (size: string) => ({ resources: memory(size), storage: { size: '10Gi' } });
   const base = serving({ spec: specWith('1Gi') });
   const full = withMember(base, changed(base, 'shop-0001-001', { memoryBytes: 540 * 2 ** 20 }));
@@ -188,6 +188,9 @@ test('a higher memory limit that no member has yet can be reverted, although the
   const reverted = plan({ ...full, previous: raised }, NOW).status;
   expect(reasonOf(reverted, 'Accepted')).toBe('Accepted');
   expect(reverted.effective?.resources.limits.memory).toBe('1Gi');
+  const silent = [...base.members].map(([name, one]) => [name, { ...one, status: null }] as const);
+  const unmeasured = plan({ ...base, members: new Map(silent), previous: raised }, NOW).status;
+  expect(reasonOf(unmeasured, 'Accepted')).toBe('Accepted');
 });
 
 test('existing volumes that are larger than the spec do not block a new cluster', () => {
