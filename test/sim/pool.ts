@@ -5,8 +5,12 @@ import type { SeedRange, WorkerData } from './worker.ts';
 
 /** The number of seeds that a thread receives at a time. */
 const SEEDS_PER_REQUEST = 4;
-/** A seed normally takes a fraction of a second. One that takes this long is in an endless loop. */
-const STUCK_MS = 120_000;
+/**
+ * A seed normally takes a fraction of a second. One that uses this much CPU time is in an endless loop. The elapsed time
+ * would also depend on the other load of the machine.
+ */
+const STUCK_CPU_MS = 120_000;
+const WATCH_INTERVAL_MS = 1000;
 
 export interface PoolOptions {
   readonly first: number;
@@ -34,15 +38,17 @@ export async function runSeeds(options: PoolOptions): Promise<void> {
   const onWorkerResult = (result: RunResult): void => {
     if (!over && !onResult(result)) over = true;
   };
-  const threads = Array.from({ length: Math.min(jobs, seeds) }, () =>
-    runThread({ mutant, workload }, take, onWorkerResult, () => over),
+  const threadCount = Math.min(jobs, seeds);
+  const threads = Array.from({ length: threadCount }, () =>
+    runThread({ mutant, workload }, threadCount, take, onWorkerResult, () => over),
   );
   await Promise.all(threads);
 }
 
-/** Runs one worker thread until no seeds are left. */
+/** Runs one worker thread until no seeds are left, or another thread has ended the run. */
 function runThread(
   workerData: WorkerData,
+  threadCount: number,
   take: () => SeedRange | null,
   onResult: (result: RunResult) => void,
   isOver: () => boolean,
@@ -53,16 +59,22 @@ function runThread(
   let failure: Error | null = null;
   let timer: NodeJS.Timeout | undefined;
   const stop = (): void => {
-    clearTimeout(timer);
+    clearInterval(timer);
     void worker.terminate();
   };
   const watch = (seed: number): void => {
-    clearTimeout(timer);
+    clearInterval(timer);
     running = `seed ${seed}`;
-    timer = setTimeout(() => {
-      failure = new Error(`${running} does not end`);
-      stop();
-    }, STUCK_MS);
+    const start = process.cpuUsage();
+    timer = setInterval(() => {
+      const { user, system } = process.cpuUsage(start);
+      if (isOver()) {
+        stop();
+      } else if ((user + system) / 1000 > STUCK_CPU_MS * threadCount) {
+        failure = new Error(`${running} does not end`);
+        stop();
+      }
+    }, WATCH_INTERVAL_MS);
   };
   const sendNext = (): void => {
     const range = take();
@@ -85,7 +97,7 @@ function runThread(
       failure = new Error(`a thread fails at ${running}: ${String(cause)}`, { cause });
     });
     worker.on('exit', () => {
-      clearTimeout(timer);
+      clearInterval(timer);
       if (failure === null) resolve();
       else reject(failure);
     });
