@@ -220,6 +220,24 @@ test('a follower is connecting until the archive has responded', async () => {
   expect(follower.problem?.message).toContain('unreachable');
 });
 
+test('a follower is connecting until the archive of every source shard has responded', async () => {
+  const [source, standby, lower, upper] = await seeded([LOWER, UPPER]);
+  await storeRange(source, lower);
+  const response = Promise.withResolvers<void>();
+  const readRange = source.archive.readRange.bind(source.archive);
+  vi.spyOn(source.archive, 'readRange').mockImplementation(async (chain, index) => {
+    if (chain.shard === upper.name) await response.promise;
+    return readRange(chain, index);
+  });
+  const { follower } = standby.follow();
+  const start = follower.positions;
+  await vi.waitUntil(() => follower.positions.some((one) => !start.includes(one)), SOON);
+  const { isConnecting } = follower;
+  response.resolve();
+  expect(isConnecting).toBe(true);
+  await vi.waitUntil(() => !follower.isConnecting, SOON);
+});
+
 test('a missing or damaged range is reported and never skipped', async () => {
   const [source, standby, shard] = await seeded([ALL]);
   const path = await storeRange(source, shard);

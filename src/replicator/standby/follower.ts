@@ -49,9 +49,10 @@ export class Follower {
     return problems.find(({ code }) => code !== 'AwaitingRelease') ?? problems.at(0) ?? null;
   }
 
-  /** True until the archive has responded or failed. An absent {@link problem} means nothing before that. */
+  /** True until each stream's first request has ended. An absent {@link problem} means nothing before that. */
   get isConnecting(): boolean {
-    return !this.#streams.some(({ hasPolled }) => hasPolled);
+    const active = this.#streams.filter(({ committed }) => !committed.shard.isRetired);
+    return active.length === 0 || active.some(({ hasPolled }) => !hasPolled);
   }
 
   /** The target has everything that the archive holds for every slot. */
