@@ -38,9 +38,8 @@ export async function runSeeds(options: PoolOptions): Promise<void> {
   const onWorkerResult = (result: RunResult): void => {
     if (!over && !onResult(result)) over = true;
   };
-  const threadCount = Math.min(jobs, seeds);
-  const threads = Array.from({ length: threadCount }, () =>
-    runThread({ mutant, workload }, threadCount, take, onWorkerResult, () => over),
+  const threads = Array.from({ length: Math.min(jobs, seeds) }, () =>
+    runThread({ mutant, workload }, take, onWorkerResult, () => over),
   );
   await Promise.all(threads);
 }
@@ -48,7 +47,6 @@ export async function runSeeds(options: PoolOptions): Promise<void> {
 /** Runs one worker thread until no seeds are left, or another thread has ended the run. */
 function runThread(
   workerData: WorkerData,
-  threadCount: number,
   take: () => SeedRange | null,
   onResult: (result: RunResult) => void,
   isOver: () => boolean,
@@ -65,16 +63,15 @@ function runThread(
   const watch = (seed: number): void => {
     clearInterval(timer);
     running = `seed ${seed}`;
-    const start = process.cpuUsage();
-    timer = setInterval(() => {
-      const { user, system } = process.cpuUsage(start);
-      if (isOver()) {
-        stop();
-      } else if ((user + system) / 1000 > STUCK_CPU_MS * threadCount) {
-        failure = new Error(`${running} does not end`);
-        stop();
-      }
-    }, WATCH_INTERVAL_MS);
+    let startMs: number | undefined;
+    const check = ({ user, system }: NodeJS.CpuUsage): void => {
+      const usedMs = (user + system) / 1000;
+      startMs ??= usedMs;
+      if (usedMs - startMs > STUCK_CPU_MS) failure = new Error(`seed ${seed} does not end`);
+      if (failure !== null || isOver()) stop();
+    };
+    // The request fails if the thread has not started yet, or has exited.
+    timer = setInterval(() => void worker.cpuUsage().then(check, () => {}), WATCH_INTERVAL_MS);
   };
   const sendNext = (): void => {
     const range = take();
