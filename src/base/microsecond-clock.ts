@@ -21,8 +21,11 @@ export class MicrosecondClock {
 
   /** Whole microseconds since the Unix epoch. */
   wallMicros(): number {
+    // In this order, a preemption between the two reads can only lower the offset. An offset that is too high would
+    // repeat the last microsecond for the rest of a millisecond.
+    const wallMs = this.#clock.wallMs();
     const monotonicMicros = Math.floor(this.#clock.monotonicMs() * 1000);
-    const micros = withinMillisecond(monotonicMicros + this.#offsetMicros, this.#clock.wallMs());
+    const micros = withinMillisecond(monotonicMicros + this.#offsetMicros, wallMs);
     this.#offsetMicros = micros - monotonicMicros;
     return micros;
   }
