@@ -4,7 +4,7 @@ import type { Archive } from '#backup/archive/archive.ts';
 import type { Range } from '#backup/timeline/chain.ts';
 import { FrameCursor } from '#storage/feed/frames.ts';
 import { FOLLOWING_LEVEL } from '#storage/following/state.ts';
-import type { ImportRecord } from '#protocol/slots/ledger.ts';
+import type { ExportRecord, ImportRecord } from '#protocol/slots/ledger.ts';
 import { FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
 import type { Problem } from '#protocol/replicator/status.ts';
 import { ChainReader } from './chain-reader.ts';
@@ -28,6 +28,8 @@ export interface StreamOptions extends Timing {
   readonly signal: AbortSignal;
   /** True if the target has committed the RELEASE of this import. */
   readonly isReleased: (imported: ImportRecord) => boolean;
+  /** True if the target has committed a position of the shard that receives this export. */
+  readonly hasReceiver: (from: string, exported: ExportRecord) => boolean;
 }
 
 export class ChainStream {
@@ -38,6 +40,8 @@ export class ChainStream {
   /** A request to the archive has succeeded or set `problem`. */
   hasPolled = false;
   problem: Problem | null = null;
+  /** The shard whose import this stream waits for. */
+  awaitedShard: string | null = null;
   readonly #options: StreamOptions;
   readonly #reader: ChainReader;
   readonly #writer: EffectsWriter;
@@ -75,7 +79,7 @@ export class ChainStream {
     }
   }
 
-  /** The stream commits before every wait, because another stream may be waiting for one of its RELEASE entries. */
+  /** The stream commits before every wait, because another stream may be waiting for one of its migration entries. */
   async #apply({ header, entries }: Range): Promise<void> {
     const { shard } = this.#decoder;
     const frame = new FrameCursor(entries);
@@ -85,12 +89,14 @@ export class ChainStream {
       if (frame.index <= shard.tracker.index) continue;
       const isComplete = endsUnit(frame);
       const imported = shard.importOwnedBy(frame);
+      const exported = shard.exportReleasedBy(frame);
       const isNewLevel = levelOf(frame.kind) > Math.max(FOLLOWING_LEVEL, shard.tracker.formatLevel);
-      const mayWait = !isComplete || imported !== undefined || isNewLevel;
+      const mayWait = !isComplete || (imported ?? exported) !== undefined || isNewLevel;
       if (canCommit && (mayWait || this.#writer.isFull)) {
         await this.#commit(this.#decoder.positionAt(previous, header));
       }
       if (imported !== undefined) await this.#untilReleased(imported);
+      if (exported !== undefined) await this.#untilImported(exported);
       if (isNewLevel) await this.#untilLogged(levelOf(frame.kind));
       this.#writer.begin(frame.index);
       shard.apply(frame);
@@ -105,13 +111,29 @@ export class ChainStream {
   }
 
   async #untilReleased(imported: ImportRecord): Promise<void> {
-    const { isReleased, stallMs, signal } = this.#options;
     const { from, first, last } = imported;
+    await this.#until(`shard ${from} releases slots ${first} to ${last}`, () =>
+      this.#options.isReleased(imported),
+    );
+  }
+
+  /** Lag and loss are computed from the committed positions, so they would omit slots that have no stream. */
+  async #untilImported(exported: ExportRecord): Promise<void> {
+    const { to, first, last } = exported;
+    this.awaitedShard = to;
+    await this.#until(`shard ${to} imports slots ${first} to ${last}`, () =>
+      this.#options.hasReceiver(this.committed.chain.shard, exported),
+    );
+    this.awaitedShard = null;
+  }
+
+  async #until(event: string, hasHappened: () => boolean): Promise<void> {
+    const { stallMs, signal } = this.#options;
     const message =
-      `source shard ${this.committed.chain.shard} waits until the archive of shard ${from} ` +
-      `releases slots ${first} to ${last}: check the source's archiver`;
+      `source shard ${this.committed.chain.shard} waits until the archive of ${event}: ` +
+      "check the source's archiver and the access to its archive";
     const reportAtMs = performance.now() + stallMs;
-    while (!isReleased(imported)) {
+    while (!hasHappened()) {
       if (performance.now() > reportAtMs) this.problem = { code: 'AwaitingRelease', message };
       await sleep(RELEASE_POLL_MS, undefined, { signal });
     }

@@ -1,13 +1,14 @@
 /** Tests that a standby gets exactly the source's data from its archive, or reports why it cannot. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { ALL, LOWER, RecordedCluster, UPPER } from '#backup/replay/testing/recorded-cluster.ts';
 import type { RecordedShard } from '#backup/replay/testing/recorded-shard.ts';
+import { isSameChain } from '#backup/timeline/chain.ts';
 import { rangeName } from '#backup/timeline/names.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
-import { slotOfKey, type SlotRange } from '#base/slot.ts';
+import { SLOT_COUNT, slotOfKey, type SlotRange } from '#base/slot.ts';
 import { SEED } from '#base/testing/seeds.ts';
 import { encodeFrames, positionOf } from '#storage/feed/frames.ts';
 import { FIRST_PART, KIND_CHECKPOINT } from '#storage/feed/payload.ts';
@@ -15,6 +16,7 @@ import { prefixOf } from '#storage/keyspace/databases.ts';
 import type { Driver } from '#storage/keyspace/testing/driver.ts';
 import { ownsAll } from '#protocol/slots/spans.ts';
 import { findArchive, newestCoverage } from './locate.ts';
+import { decodePositions } from './position.ts';
 import { SimulatedStandby, SOON } from './testing/simulated-standby.ts';
 
 const THIRDS: SlotRange[] = [
@@ -52,6 +54,17 @@ async function storeRange(source: RecordedCluster, shard: RecordedShard): Promis
   append(shard);
   await source.store(3);
   return join(source.folder, name);
+}
+
+/** Requests for the shard's ranges hang until the result is called. */
+function delayRanges({ archive }: RecordedCluster, shard: RecordedShard): () => void {
+  const response = Promise.withResolvers<void>();
+  const readRange = archive.readRange.bind(archive);
+  vi.spyOn(archive, 'readRange').mockImplementation(async (chain, index) => {
+    if (isSameChain(chain, shard.chain)) await response.promise;
+    return readRange(chain, index);
+  });
+  return () => response.resolve();
 }
 
 test('a flush drops only the slots that its shard owned at that point', async () => {
@@ -104,6 +117,46 @@ test('a stream passes OWN only after the RELEASE is committed', async () => {
   await standby.expectSameKeys();
 });
 
+/** Lag and loss are computed from the open streams, so each slot must belong to one. */
+function expectStreamForEachSlot(standby: SimulatedStandby): void {
+  const covered = new Uint8Array(SLOT_COUNT);
+  for (const { shard } of decodePositions(standby.positions)) {
+    for (const { first, last } of [...shard.slots, ...shard.imports])
+      covered.fill(1, first, last + 1);
+  }
+  expect(covered.indexOf(0)).toBe(-1);
+}
+
+test.each([
+  ['new', '0003'],
+  ['reused', '0002'],
+])('the lag counts the writes of a %s shard whose archive does not respond', async (_, name) => {
+  const [source, standby, lower, upper] = await seeded([LOWER, UPPER]);
+  Array.from(upper.migrate(lower, UPPER));
+  upper.logMigration({ op: 'retire' });
+  const added = await source.addShard(name);
+  Array.from(lower.migrate(added, UPPER));
+  added.write(100, (driver) => driver.set('a', 'late'));
+  await source.store(200);
+  const respond = delayRanges(source, added);
+  const { follower } = standby.follow();
+  onTestFinished(respond);
+  await vi.waitUntil(() => follower.problem?.message.includes(`shard ${name} imports`), SOON);
+  expect(standby.positions['0001'].timeMs).toBeLessThan(100);
+  expectStreamForEachSlot(standby);
+  respond();
+  await standby.expectSameKeys();
+});
+
+test('a stream passes RELEASE if the archive of the new owner ends before the import', async () => {
+  const [source, standby, lower, upper] = await seeded([LOWER, UPPER]);
+  Array.from(lower.migrate(upper, [0, 4000]));
+  await source.store(3, 100, [lower]);
+  standby.follow();
+  await vi.waitUntil(() => standby.positions['0001'].timeMs === 3, SOON);
+  expect(standby.positions['0002'].timeMs).toBe(2);
+});
+
 test(`new, retired and reused shards are followed across crashes (seed ${SEED})`, async () => {
   const random = new Prng(SEED);
   const [source, standby, first, second] = await seeded([LOWER, UPPER]);
@@ -125,6 +178,7 @@ test(`new, retired and reused shards are followed across crashes (seed ${SEED})`
   for (let crash = 0; crash < 20; crash++) {
     standby.commitsLeft = 1 + random.below(5);
     expect(await standby.follow().ended).toEqual(new Error('crashed'));
+    expectStreamForEachSlot(standby);
   }
   standby.commitsLeft = Infinity;
   standby.follow();
@@ -223,18 +277,13 @@ test('a follower is connecting until the archive has responded', async () => {
 test('a follower is connecting until the archive of every source shard has responded', async () => {
   const [source, standby, lower, upper] = await seeded([LOWER, UPPER]);
   await storeRange(source, lower);
-  const response = Promise.withResolvers<void>();
-  const readRange = source.archive.readRange.bind(source.archive);
-  vi.spyOn(source.archive, 'readRange').mockImplementation(async (chain, index) => {
-    if (chain.shard === upper.name) await response.promise;
-    return readRange(chain, index);
-  });
+  const respond = delayRanges(source, upper);
   const { follower } = standby.follow();
+  onTestFinished(respond);
   const start = follower.positions;
   await vi.waitUntil(() => follower.positions.some((one) => !start.includes(one)), SOON);
-  const { isConnecting } = follower;
-  response.resolve();
-  expect(isConnecting).toBe(true);
+  expect(follower.isConnecting).toBe(true);
+  respond();
   await vi.waitUntil(() => !follower.isConnecting, SOON);
 });
 

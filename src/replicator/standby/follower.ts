@@ -3,6 +3,7 @@ import { setMaxListeners } from 'node:events';
 import type { Archive } from '#backup/archive/archive.ts';
 import { pause } from '#service/retry/wait.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
+import type { ExportRecord } from '#protocol/slots/ledger.ts';
 import { ownsAll } from '#protocol/slots/spans.ts';
 import type { Problem } from '#protocol/replicator/status.ts';
 import { ChainStream, type StreamOptions, type Timing } from './chain-stream.ts';
@@ -33,7 +34,8 @@ export class Follower {
       this.positions.some(
         ({ chain, shard }) => chain.shard === imported.from && hasReleased(shard, imported),
       );
-    this.#options = { ...timing, archive, target, signal, isReleased };
+    const hasReceiver = this.#hasReceiver.bind(this);
+    this.#options = { ...timing, archive, target, signal, isReleased, hasReceiver };
   }
 
   /** The positions that all target shards have committed. */
@@ -66,13 +68,43 @@ export class Follower {
     for (const position of positions) this.#start(position);
     // Only some target shards may know a stream that began just before a restart.
     for (let isFirst = true; !signal.aborted; isFirst = false) {
-      if (isFirst || this.#listingProblem !== null || !coverAllSlots(this.#streams)) {
+      if (isFirst || this.#listingProblem !== null || this.#lacksStream()) {
         await this.#addStreams().catch((error: unknown) => this.#failure.abort(error));
       }
       await pause(pollMs, signal);
     }
     await Promise.all(this.#runs);
     throw signal.reason;
+  }
+
+  #streamOf(name: string): ChainStream | undefined {
+    return this.#streams.find(
+      ({ committed: { chain, shard } }) => chain.shard === name && !shard.isRetired,
+    );
+  }
+
+  /**
+   * A stream that has not reached the import may belong to a removed shard with the same name. A stream at the end of its
+   * archive does not, and waiting for it would withhold the sender's later writes from a forced promotion.
+   */
+  #hasReceiver(from: string, { to, number, epoch }: ExportRecord): boolean {
+    const receiver = this.#streamOf(to);
+    if (receiver === undefined || receiver.committed.index === 0) return false;
+    return (
+      receiver.isAtTail ||
+      receiver.committed.shard.imports.some(
+        (one) => one.from === from && one.number === number && one.epoch === epoch,
+      )
+    );
+  }
+
+  #lacksStream(): boolean {
+    return (
+      !coverAllSlots(this.#streams) ||
+      this.#streams.some(
+        ({ awaitedShard }) => awaitedShard !== null && this.#streamOf(awaitedShard) === undefined,
+      )
+    );
   }
 
   #start(position: ArchivePosition): void {

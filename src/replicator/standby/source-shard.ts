@@ -73,6 +73,12 @@ export class SourceShard {
     return this.tracker.ledger.coming.get(importKey(migration.from, migration.number));
   }
 
+  /** Returns the export that the entry would complete, if it is an effective RELEASE. */
+  exportReleasedBy(entry: Entry): ExportRecord | undefined {
+    if (entry.kind !== KIND_MIGRATION) return undefined;
+    return this.#releasedBy(decodeMigrationEntry(entry.payload));
+  }
+
   apply(entry: Entry): void {
     if (entry.kind === KIND_MIGRATION) this.#recordRelease(decodeMigrationEntry(entry.payload));
     this.tracker.apply(entry);
@@ -84,10 +90,15 @@ export class SourceShard {
     this.tracker.ledger.apply(encodeMigrationEntry(migration));
   }
 
-  #recordRelease(migration: MigrationEntry): void {
-    if (migration.op !== 'release') return;
+  #releasedBy(migration: MigrationEntry): ExportRecord | undefined {
+    if (migration.op !== 'release') return undefined;
     const leaving = this.tracker.ledger.leaving.get(migration.number);
-    if (leaving?.outcome !== 'undecided') return;
+    return leaving?.outcome === 'undecided' ? leaving : undefined;
+  }
+
+  #recordRelease(migration: MigrationEntry): void {
+    const leaving = this.#releasedBy(migration);
+    if (leaving === undefined) return;
     const { first, last, epoch } = leaving;
     this.#released = withSpan(withoutSpan(this.#released, first, last), { first, last, epoch });
   }
