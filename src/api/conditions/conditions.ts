@@ -141,7 +141,7 @@ export const CLUSTER_CONDITIONS = {
         'Correct the value or name in the message. To remove a parameter and add an unknown one, apply two changes.',
       ],
       EvictionRefused: [
-        'The new `maxmemory-policy` could evict keys from a nearly full shard before it has the added memory, or has passed slots to the added shards.',
+        'The new `maxmemory-policy` could evict keys before the added shards have their slots, or before a nearly full shard has the added memory.',
         'Wait for the rolling update or the slot migration, after which the policy applies. To evict keys now, revert the increase.',
       ],
       ...GROUP_REFUSALS,

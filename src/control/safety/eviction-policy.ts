@@ -23,8 +23,9 @@ export function withoutWiderEviction(wanted: Parameters, applied: Parameters): P
 }
 
 /**
- * Returns true while a nearly full shard may still pass slots to a shard that has room. A shard without a primary may
- * be either. If all shards are full, only eviction can let the migration finish.
+ * Returns true while slots may still migrate to a shard that has room, because their owner can fill up at any time. If
+ * all shards are full, only eviction can let the migration finish. A scale-out that cannot begin yet counts only for a
+ * nearly full shard. A shard without a primary may be full or have room.
  * @param numShards the specified count, which exceeds that of `planned` until the scale-out can begin
  */
 export function needsPendingShards(
@@ -43,8 +44,7 @@ export function needsPendingShards(
       mayHaveRoom: primary === undefined || !isNearlyFull(primary),
     };
   });
-  if (!shards.some(({ mayBeFull }) => mayBeFull)) return false;
-  if (numShards > planned.length) return true;
+  if (numShards > planned.length) return shards.some(({ mayBeFull }) => mayBeFull);
   return (
     planned.length > 1 &&
     planned.every(({ leaving, slots }) => !leaving && slots === null) &&

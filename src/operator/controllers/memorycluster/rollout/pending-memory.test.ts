@@ -81,14 +81,19 @@ function slotsWhenPolicyApplies(from: number, to: number, fill: number): number[
 const SCALE_OUTS = [1, 2, 3].flatMap((from) => [1, 2].map((added) => [from, from + added]));
 
 test.each(SCALE_OUTS)(
-  'from %i to %i shards, the policy waits for the slots only if a shard is full',
+  'from %i to %i shards, the policy waits for the slots however full the shards are',
   (from, to) => {
-    const sizes = slotsWhenPolicyApplies(from, to, 0.99);
-    expect(sizes).toHaveLength(to);
-    expect(Math.max(...sizes) - Math.min(...sizes)).toBeLessThanOrEqual(1);
-    expect(slotsWhenPolicyApplies(from, to, 0.5).filter(Boolean)).toHaveLength(from);
+    for (const fill of [0.1, 0.79, 0.99]) {
+      const sizes = slotsWhenPolicyApplies(from, to, fill);
+      expect(sizes).toHaveLength(to);
+      expect(Math.max(...sizes) - Math.min(...sizes)).toBeLessThanOrEqual(1);
+    }
   },
 );
+
+test.each([1, 2, 3])('the policy applies to %i shards without a scale-out', (count) => {
+  expect(slotsWhenPolicyApplies(count, count, 0.5)).toHaveLength(count);
+});
 
 test('the policy waits for a scale-out that cannot begin yet', () => {
   const cluster = new Cluster(1, { maxmemoryBytes: 2 ** 30, memoryBytes: 2 ** 30 });
