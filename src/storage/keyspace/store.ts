@@ -493,6 +493,7 @@ export class Store implements TypeStore {
     this.records.keyOf(record, key);
     if (this.locateKey(key.bytes, key.start, key.end) !== 0) this.removeLocated();
     this.insert(record);
+    this.snapshotScan.recordRestored(record);
     this.#countCold(record, 1);
     this.setExpiry(expiresAtMs);
     this.forget();

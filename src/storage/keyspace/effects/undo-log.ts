@@ -61,6 +61,8 @@ export interface DroppedPart {
   deadBytes: number;
   /** `deadBytes` assumes that the keys have the average size, and can be far off until they are measured. */
   isEstimate: boolean;
+  /** `SnapshotScan.passes` at the time of the drop. */
+  readonly scanPasses: number;
 }
 
 /** Frees kept data once its batch is committed. */

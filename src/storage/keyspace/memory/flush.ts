@@ -64,6 +64,7 @@ function partOf(store: Store, index: SlotIndex, deadBytes: number): DroppedPart 
     due: [],
     deadBytes,
     isEstimate,
+    scanPasses: store.snapshotScan.passes,
   };
 }
 
@@ -190,6 +191,7 @@ function detachTables(
     due: [],
     deadBytes,
     isEstimate: true,
+    scanPasses: store.snapshotScan.passes,
   };
 }
 
@@ -276,6 +278,7 @@ export function unflush(store: Store): void {
   store.lazyFree.releasePart({ ...partOf(store, store.index, 0), number: 0 });
   part.heap.use = 'live';
   store.index = part.index;
+  store.snapshotScan.tablesRestored(part);
   store.forget();
   store.digest.forget();
   store.digest.markAll();
@@ -294,6 +297,7 @@ export function undrop(store: Store): void {
     invariant(index.counts[first + i] === 0, 'changes after a drop are undone first');
     copyRoot(store, part.root + i * TABLE_ROOT_UNITS, index.rootOf(first + i));
   }
+  store.snapshotScan.tablesRestored(part);
   arena.free(part.root);
   for (const { record, timeMs } of part.due) index.heap.insert(record, timeMs);
   setCounts(store, index, first, part, length);

@@ -61,6 +61,49 @@ test('scans can be abandoned any number of times in a row', () => {
   expect(collector.seen).toEqual(expected);
 });
 
+const DROPS = {
+  FLUSHALL: ({ keyspace }: Driver) => keyspace.flushAll(),
+  FLUSHDB: ({ keyspace }: Driver) => keyspace.flush(0),
+  DEL: (driver: Driver) => driver.delete('k1'),
+};
+/** Each letter is an event: a scan (b)egins, (s)teps or (e)nds, and keys are (d)ropped or the drop is (u)ndone. */
+const ORDERS = ['bdue', 'bdsue', 'bsdsue', 'bdeu', 'dbue', 'dbeu'];
+
+test.each(Object.entries(DROPS))(
+  'a scan emits all keys after an undone %s, however many scans were abandoned',
+  (_, drop) => {
+    for (const order of ORDERS) {
+      for (let abandonedAfter = 0; abandonedAfter < 3; abandonedAfter++) {
+        const driver = new Driver('primary');
+        const { keyspace } = driver;
+        const { snapshotScan: scan } = keyspace;
+        const abandon = (times: number) => {
+          for (let left = times; left > 0; left--) {
+            scan.begin(new Collector());
+            scan.abandon();
+          }
+        };
+        const events: Record<string, () => unknown> = {
+          b: () => scan.begin(new Collector()),
+          s: () => scan.step(300),
+          e: () => scan.step(1e6),
+          d: () => drop(driver),
+          u: () => expect(keyspace.undo(1)).toBe(true),
+        };
+        for (let i = 0; i < 50; i++) driver.set(`k${i}`, String(i));
+        keyspace.committed(keyspace.openBatch++);
+        abandon(5);
+        for (const event of order) events[event]();
+        abandon(abandonedAfter);
+        const collector = new Collector();
+        scan.begin(collector);
+        events['e']();
+        expect(collector.seen.size, `${order}, ${abandonedAfter}`).toBe(50);
+      }
+    }
+  },
+);
+
 test('a scan continues over flushed keys, which are not freed until it ends', () => {
   const driver = new Driver('primary');
   const { keyspace } = driver;

@@ -18,6 +18,7 @@ import { CHUNK_SHIFT, UNIT_MASK, WORD_SHIFT } from '#storage/data/address.ts';
 import type { Arena } from '#storage/data/arena.ts';
 import type { Table } from '#storage/data/table.ts';
 import { TABLE_COUNT } from '#storage/keyspace/databases.ts';
+import type { DroppedPart } from '#storage/keyspace/effects/undo-log.ts';
 import { MAX_PREFETCH_KEYS } from '#storage/keyspace/prefetch.ts';
 import {
   EPOCH_MASK,
@@ -27,7 +28,7 @@ import {
   TYPE_MASK,
   TYPE_STRING,
 } from '#storage/keyspace/record.ts';
-import type { SlotIndex } from '#storage/keyspace/slot-index.ts';
+import { type SlotIndex, TABLE_ROOT_UNITS } from '#storage/keyspace/slot-index.ts';
 import type { Tier } from '#storage/keyspace/tier/tier.ts';
 import type { LargeValues } from './large-values.ts';
 import { BYTES_PER_UNIT } from './open-value.ts';
@@ -69,6 +70,8 @@ export class SnapshotScan {
   begun = 0;
   /** The number, as counted by {@link begun}, of the last scan that emitted everything and was not abandoned. */
   completed = 0;
+  /** Number of scans that have updated the epochs of all records in the key index. */
+  passes = 0;
   /** The last step ended early, because it waits for the tier file. */
   isWaiting = false;
   readonly #store: ScanStore;
@@ -78,7 +81,7 @@ export class SnapshotScan {
   #slot = 0;
   #cursor = 0;
   /** Roots of the tables that were dropped during the scan. They are scanned last. */
-  readonly #dropped: number[] = [];
+  #dropped: number[] = [];
   /** The first dropped table for each table number. Later ones contain only keys that are newer than the scan. */
   readonly #firstDropped = new Map<number, number>();
   #abandoned = 0;
@@ -203,6 +206,32 @@ export class SnapshotScan {
   }
 
   /**
+   * Called when a drop is undone, which abandons the scan first. A scan that still runs to its end must forget the part's
+   * roots, which are freed. That scan, or one that has ended since the drop, may have missed the records, so they get
+   * the current epoch now.
+   */
+  tablesRestored({ root, counts, scanPasses }: DroppedPart): void {
+    if (!this.active && scanPasses === this.passes) return;
+    const { table } = this.#store;
+    const roots = new Set(Array.from(counts, (_, at) => root + at * TABLE_ROOT_UNITS));
+    this.#dropped = this.#dropped.filter((dropped) => !roots.has(dropped));
+    this.#firstDropped.clear();
+    this.#cursor = 0;
+    for (const restored of roots) {
+      table.begin(restored);
+      for (let record = table.next(); record !== 0; record = table.next())
+        this.recordRestored(record);
+    }
+  }
+
+  /** Called when a removal is undone. The record has missed the scans since then, so its epoch could be reused. */
+  recordRestored(record: number): void {
+    const words = this.#store.arena.words[record >>> CHUNK_SHIFT];
+    const at = (record & UNIT_MASK) << WORD_SHIFT;
+    words[at] = (words[at] & ~(EPOCH_MASK << EPOCH_SHIFT)) | (this.epoch << EPOCH_SHIFT);
+  }
+
+  /**
    * Like {@link beforeChange}, for a record in a dropped table. Its key must be the one located last. If the table was
    * dropped before the scan started, the record is not emitted, regardless of its epoch.
    */
@@ -224,6 +253,7 @@ export class SnapshotScan {
         return cost;
       }
       this.#abandoned = 0;
+      this.passes++;
       if (this.#visitor !== null) this.completed = this.begun;
       this.#end();
       return 0;
