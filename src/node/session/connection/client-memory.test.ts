@@ -38,6 +38,24 @@ test('above the limit commands wait, and run when a client has read its replies'
   expect(host.serving.clientMemory.evictedCount).toBe(0);
 });
 
+test.each([0, 50, 100, 190])(
+  'large requests take turns before they occupy the %i MiB that keys may still take',
+  (unusedMib) => {
+    const MIB = KIB * KIB;
+    const host = new TestHost();
+    const { clientMemory, settings } = host.serving;
+    host.serving.budget = { ...host.serving.budget, clientBytes: 80 * MIB, replyBytes: 44 * MIB };
+    settings.residentLimitBytes = unusedMib * MIB;
+    // A full member would have 40 MiB beyond its reserve of two replies.
+    clientMemory.freeBytes = (40 + 88 + unusedMib) * MIB;
+    clientMemory.refresh();
+    slowReader(host, 19 * MIB);
+    expect(clientMemory.isInputTight).toBe(false);
+    slowReader(host, 2 * MIB);
+    expect([clientMemory.isInputTight, clientMemory.isOver]).toEqual([true, false]);
+  },
+);
+
 function pass(host: TestHost, durationMs: number, step?: () => void): void {
   for (let left = durationMs; left > 0; left -= 10) {
     step?.();

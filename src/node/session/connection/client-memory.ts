@@ -121,6 +121,11 @@ export class ClientMemory {
   #bufferLimitBytes = Number.POSITIVE_INFINITY;
   /** The limit without the extension of step 5. */
   #ordinaryLimitBytes = Number.POSITIVE_INFINITY;
+  /**
+   * The limit for step 2. It excludes the free memory that keys may still take: finished requests would fill that, and
+   * the unfinished ones would then wait for each other's buffers.
+   */
+  #turnLimitBytes = Number.POSITIVE_INFINITY;
   #marginBytes = 0;
   /** Larger buffers endanger the process. */
   #safeBytes = Number.POSITIVE_INFINITY;
@@ -242,9 +247,15 @@ export class ClientMemory {
       clientBytes * BUFFER_SHARE,
       Math.min(leftBytes, clientBytes * MAX_BUFFER_SHARE + unusedBytes),
     );
-    this.#ordinaryLimitBytes = Math.min(budgetBytes, this.#affordableBytes(replyBytes));
+    const affordableBytes = this.#affordableBytes(replyBytes);
+    this.#ordinaryLimitBytes = Math.min(budgetBytes, affordableBytes);
     if (this.#limitedBytes <= this.#ordinaryLimitBytes) this.#rationedLimitBytes = 0;
     this.#bufferLimitBytes = Math.max(this.#ordinaryLimitBytes, this.#rationedLimitBytes);
+    const lastingBytes = Math.max(clientBytes * BUFFER_SHARE, affordableBytes - unusedBytes);
+    this.#turnLimitBytes = Math.max(
+      Math.min(this.#ordinaryLimitBytes, lastingBytes),
+      this.#rationedLimitBytes,
+    );
     this.#marginBytes = clientBytes * GROWTH_MARGIN;
     this.#safeBytes = Math.max(
       MIN_BUFFER_BYTES + replyBytes,
@@ -277,7 +288,10 @@ export class ClientMemory {
     for (const share of this.#counted.slice()) share.measure();
     const limitBytes = this.#bufferLimitBytes;
     if (this.#isInputFull && this.#limitedBytes <= limitBytes) this.#setInputFull(false);
-    this.requests.tick(elapsedMs, this.#bufferBytes <= limitBytes * ANOTHER_REQUEST_SHARE);
+    this.requests.tick(
+      elapsedMs,
+      this.#bufferBytes <= this.#turnLimitBytes * ANOTHER_REQUEST_SHARE,
+    );
     this.#evictStalled(nowMs, elapsedMs);
     if (this.#holdsAll) this.#heldMs += elapsedMs;
     if (this.isOver) this.#overMs += elapsedMs;
@@ -388,10 +402,7 @@ export class ClientMemory {
     if (this.#holdsAll || this.#isRationed) {
       this.#evictLargest([...new Set(stalled).intersection(new Set(this.#large))]);
     } else if (current !== null && waitingCount > 0 && stalled.includes(current)) {
-      this.#evictLargest(
-        stalled,
-        this.#bufferBytes - this.#bufferLimitBytes * ANOTHER_REQUEST_SHARE,
-      );
+      this.#evictLargest(stalled, this.#bufferBytes - this.#turnLimitBytes * ANOTHER_REQUEST_SHARE);
     }
     const wasAwaited = ({ state, user }: MemoryShare): boolean =>
       state !== 'open' && user.holdup !== 'anonymous';
@@ -428,7 +439,7 @@ export class ClientMemory {
     const limitBytes = this.#bufferLimitBytes;
     const limitedBytes = this.#limitedBytes;
     this.isTight = (this.#bufferBytes - this.#inputBytes) * 4 > limitBytes;
-    this.isInputTight = this.#bufferBytes * 2 > limitBytes;
+    this.isInputTight = this.#bufferBytes * 2 > this.#turnLimitBytes;
     if (!this.isOver) this.#overAtBytes = limitedBytes;
     // With little output, running commands is the only way to free memory.
     this.isOver = this.isTight && limitedBytes > limitBytes;
