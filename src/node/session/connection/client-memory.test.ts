@@ -6,6 +6,7 @@ import { Prng } from '#base/prng.ts';
 import { evictionRules } from '#node/shard/eviction.ts';
 
 const KIB = 1024;
+const MIB = KIB * KIB;
 
 /** Buffers may take 800 KiB, and grow by 250 KiB while no commands run. */
 function smallHost(): TestHost {
@@ -41,7 +42,6 @@ test('above the limit commands wait, and run when a client has read its replies'
 test.each([0, 50, 100, 190])(
   'large requests take turns before they occupy the %i MiB that keys may still take',
   (unusedMib) => {
-    const MIB = KIB * KIB;
     const host = new TestHost();
     const { clientMemory, settings } = host.serving;
     host.serving.budget = { ...host.serving.budget, clientBytes: 80 * MIB, replyBytes: 44 * MIB };
@@ -55,6 +55,23 @@ test.each([0, 50, 100, 190])(
     expect([clientMemory.isInputTight, clientMemory.isOver]).toEqual([true, false]);
   },
 );
+
+test('a received request that waits for free memory asks for garbage collections', () => {
+  const host = new TestHost();
+  const { clientMemory } = host.serving;
+  host.limits = { ...host.limits, queryBufferBytes: 20 * MIB };
+  const client = host.connect();
+  const bytes = request('SET', 'k', 'v'.repeat(12 * MIB));
+  client.raw(bytes.subarray(0, -1));
+  clientMemory.freeBytes = 50 * MIB;
+  client.raw(bytes.subarray(-1));
+  expect([client.session.parked, clientMemory.isStarved]).toEqual([true, true]);
+  clientMemory.freeBytes = 60 * MIB;
+  pass(host, 100);
+  expect([client.session.parked, clientMemory.isStarved]).toEqual([false, false]);
+  host.commit();
+  expect(client.connection.take()).toBe('+OK\r\n');
+});
 
 function pass(host: TestHost, durationMs: number, step?: () => void): void {
   for (let left = durationMs; left > 0; left -= 10) {

@@ -187,7 +187,9 @@ export class ClientMemory {
 
   /** A request or a reply waits for the process to free memory. */
   get isStarved(): boolean {
-    return this.requests.isStarved || this.retries.isAwaited;
+    const hasParkedRequest =
+      this.#waits.count('memory') > 0 && this.#inputBytes > this.affordableRequestBytes;
+    return hasParkedRequest || this.requests.isStarved || this.retries.isAwaited;
   }
 
   /** The size of the largest received request that can run in the free memory now. */
