@@ -167,6 +167,8 @@ export class SimulatedDisk implements Files {
   }
 
   open(name: string): number {
+    // A power cut can remove the name while the dead process' promises still run.
+    if (this.dead && !this.#names.has(name)) throw systemError('EIO', 'the process is gone');
     return this.#opened(this.#inode(name));
   }
 
