@@ -24,8 +24,7 @@ export function withoutWiderEviction(wanted: Parameters, applied: Parameters): P
 
 /**
  * Returns true while slots may still migrate to a shard that has room, because their owner can fill up at any time. If
- * all shards are full, only eviction can let the migration finish. A scale-out that cannot begin yet counts only for a
- * nearly full shard. A shard without a primary may be full or have room.
+ * all shards are full, only eviction can let the migration finish. A shard without a primary may have room.
  * @param numShards the specified count, which exceeds that of `planned` until the scale-out can begin
  */
 export function needsPendingShards(
@@ -34,17 +33,16 @@ export function needsPendingShards(
   members: readonly { readonly name: string; readonly status: MemberStatus | null }[],
   isMigrating: boolean,
 ): boolean {
+  if (numShards > planned.length) return true;
   const ofShard = Map.groupBy(members, ({ status }) => status?.shard);
-  const shards = planned.map(({ name, added }) => {
+  const shards = planned.map(({ name }) => {
     const seen = ofShard.get(name) ?? [];
     const primary = primaryOf(seen)?.status;
     return {
       hasSlots: seen.some(({ status }) => (status?.slots.length ?? 0) > 0),
-      mayBeFull: primary === undefined ? !added : isNearlyFull(primary),
       mayHaveRoom: primary === undefined || !isNearlyFull(primary),
     };
   });
-  if (numShards > planned.length) return shards.some(({ mayBeFull }) => mayBeFull);
   return (
     planned.length > 1 &&
     planned.every(({ leaving, slots }) => !leaving && slots === null) &&

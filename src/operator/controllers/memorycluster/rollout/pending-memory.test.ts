@@ -95,8 +95,8 @@ test.each([1, 2, 3])('the policy applies to %i shards without a scale-out', (cou
   expect(slotsWhenPolicyApplies(count, count, 0.5)).toHaveLength(count);
 });
 
-test('the policy waits for a scale-out that cannot begin yet', () => {
-  const cluster = new Cluster(1, { maxmemoryBytes: 2 ** 30, memoryBytes: 2 ** 30 });
+test.each([0.1, 0.79, 1])('the policy waits for a blocked scale-out at a fill of %d', (fill) => {
+  const cluster = new Cluster(1, { maxmemoryBytes: 2 ** 30, memoryBytes: fill * 2 ** 30 });
   cluster.settle();
   cluster.desiredShards(2, EVICTS);
   expect(reasonOf(cluster.reconcile().status, 'Accepted')).toBe('ShardsWait');
