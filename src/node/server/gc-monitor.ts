@@ -13,8 +13,9 @@
  * pages, because a member under load needs them again at once. V8 also keeps the pages that its heap has once used,
  * for example for search results. The member returns those if little memory is free.
  *
- * A collection does not shrink V8's young generation (the heap space for new objects), which grows to 64 MiB under
- * load. On a member with less than 1 GiB, its growth is therefore stopped early.
+ * V8's young generation (the heap space for new objects) grows to 64 MiB under load, and V8 keeps its pages even if
+ * it shrinks again. On a member with less than 1 GiB, its growth is therefore stopped early. If little memory is free,
+ * such a member also returns those pages, and keeps the young generation small until it is far from its limit again.
  */
 import { totalmem } from 'node:os';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
@@ -33,7 +34,7 @@ const RESERVE_BYTES = 64 * MIB;
 const SCARCE_FRACTION = 0.2;
 /** The fixed costs of closed connections that justify a collection: once a second, unless memory is scarce. */
 const CLOSED_BYTES = 4 * MIB;
-/** The free pages of V8's old generation that justify shrinking the heap. */
+/** The free pages of V8's heap that justify shrinking the heap. */
 const SHRINKABLE_BYTES = 16 * MIB;
 const FIRST_REPEAT_MS = 1000;
 const LONGEST_REPEAT_MS = 16_000;
@@ -46,6 +47,8 @@ const RECLAIMABLE_BYTES = 40 * MIB;
 /** Reading the resident size takes a system call. */
 const CHECK_EVERY_MS = 5;
 
+type YoungGeneration = 'growing' | 'limited' | 'shrunk';
+
 export class GcMonitor {
   /** The cgroup's limit less the process' own memory, as of the last check; infinite without such a limit. */
   freeBytes = Number.POSITIVE_INFINITY;
@@ -57,14 +60,14 @@ export class GcMonitor {
   #measuredAtBytes = 0;
   /** The highest fixed costs of connections since the last collection. */
   #maxConnectionBytes = 0;
-  /** The largest size of the old generation since the heap was shrunk. */
-  #maxOldBytes = 0;
+  /** The largest size since the heap was shrunk: of the old generation, and of the young one if that is limited. */
+  #maxHeapBytes = 0;
   /** Finalizers can free native memory after a collection, so the next check trims again. */
   #trimsAgain = false;
   #checkedAtMs = 0;
   #collectedAtMs = 0;
   #repeatAfterMs = FIRST_REPEAT_MS;
-  #isYoungGrowthStopped = false;
+  #young: YoungGeneration = 'growing';
   #hasShrunkYoung = false;
   readonly #limitsYoungGeneration: boolean;
   readonly #collect: () => void;
@@ -103,13 +106,17 @@ export class GcMonitor {
     const residentBytes = this.#measure();
     if (residentBytes > this.#measuredAtBytes + MIB) {
       this.#measuredAtBytes = residentBytes;
-      this.#maxOldBytes = Math.max(this.#maxOldBytes, heapSpace('old_space').space_size);
-      if (this.#limitsYoungGeneration) this.#limitYoungGeneration();
+      const youngBytes = this.#limitsYoungGeneration ? this.#limitYoungGeneration() : 0;
+      const heapBytes = heapSpace('old_space').space_size + youngBytes;
+      this.#maxHeapBytes = Math.max(this.#maxHeapBytes, heapBytes);
     }
     this.#measuredAtBytes = Math.min(this.#measuredAtBytes, residentBytes);
     this.#lowestBytes = Math.min(this.#lowestBytes, residentBytes);
     this.#maxConnectionBytes = Math.max(this.#maxConnectionBytes, connectionBytes);
-    if (residentBytes < this.#thresholdBytes && !isStarved) return;
+    if (residentBytes < this.#thresholdBytes && !isStarved) {
+      if (this.#young === 'shrunk') this.#setYoung('growing');
+      return;
+    }
     const spareBytes = (this.freeBytes - RESERVE_BYTES) / 2;
     const growthBytes = Math.max(MIN_GROWTH_BYTES, Math.min(GROWTH_BYTES, spareBytes));
     const hasGrown = residentBytes >= this.#lowestBytes + growthBytes;
@@ -144,28 +151,29 @@ export class GcMonitor {
   }
 
   #shrinkHeapIfSparse(): void {
-    if (this.#maxOldBytes - heapSpace('old_space').space_used_size < SHRINKABLE_BYTES) return;
+    if (this.#maxHeapBytes - heapSpace('old_space').space_used_size < SHRINKABLE_BYTES) return;
     shrinkHeap();
-    this.#maxOldBytes = 0;
-    // The young generation has shrunk too, and must be able to grow back.
-    if (this.#isYoungGrowthStopped) this.#setYoungGrowth(true);
+    this.#maxHeapBytes = 0;
+    if (this.#limitsYoungGeneration) this.#setYoung('shrunk');
   }
 
-  #limitYoungGeneration(): void {
-    if (this.#isYoungGrowthStopped) return;
+  /** Returns the size of the young generation. */
+  #limitYoungGeneration(): number {
     const youngBytes = heapSpace('new_space').space_size;
+    if (this.#young !== 'growing' || youngBytes < SMALL_YOUNG_BYTES) return youngBytes;
     // Loading the program or a snapshot can grow the young generation fully before the first check.
     if (youngBytes >= OVERSIZED_YOUNG_BYTES && !this.#hasShrunkYoung) {
       this.#hasShrunkYoung = true;
       shrinkHeap();
-    } else if (youngBytes >= SMALL_YOUNG_BYTES) {
-      this.#setYoungGrowth(false);
+      return 0;
     }
+    this.#setYoung('limited');
+    return youngBytes;
   }
 
-  #setYoungGrowth(grows: boolean): void {
-    setFlagsFromString(`--semi-space-growth-factor=${grows ? 2 : 1}`);
-    this.#isYoungGrowthStopped = !grows;
+  #setYoung(state: YoungGeneration): void {
+    setFlagsFromString(`--semi-space-growth-factor=${state === 'growing' ? 2 : 1}`);
+    this.#young = state;
   }
 }
 
