@@ -15,7 +15,7 @@
 import { discardLarge } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { Arguments } from './arguments.ts';
-import { MEMORY_ERRORS, PROTOCOL_ERRORS } from './errors.ts';
+import { ERRORS, MEMORY_ERRORS, PROTOCOL_ERRORS } from './errors.ts';
 import { splitInline } from './inline.ts';
 import { parseInt64 } from './number.ts';
 
@@ -398,6 +398,11 @@ export class RequestDecoder {
     return 'skipped';
   }
 
+  /** Returns the error for exceeding {@link requestBytes}: `tooBig`, unless a lack of memory has lowered that limit. */
+  limitError(tooBig: string): string {
+    return this.requestBytes < this.#limits.requestBytes ? ERRORS.noMemoryForRequest : tooBig;
+  }
+
   /** Begins to discard the current request. Returns false if the connection must close instead. */
   #skip(error: string): boolean {
     if (this.#limits.skipsLarge !== true || this.#missing === 0) return false;
@@ -503,8 +508,11 @@ export class RequestDecoder {
     const announced = begun ? this.#at - this.#commandStart + this.#bulkLength : 0;
     const bytes =
       Math.max(this.heldBytes, announced) + (begun ? this.args.count * ARGUMENT_BYTES : 0);
-    this.isOverLimit = bytes > this.requestBytes && !this.#skip(PROTOCOL_ERRORS.requestTooBig);
-    if (this.isOverLimit) return this.#fail(PROTOCOL_ERRORS.requestTooBig);
+    if (bytes > this.requestBytes) {
+      const error = this.limitError(PROTOCOL_ERRORS.requestTooBig);
+      this.isOverLimit = !this.#skip(error);
+      if (this.isOverLimit) return this.#fail(error);
+    }
     if (this.#isSkipping) {
       const count = Math.max(0, Math.min(this.#bulkLength, this.#end - this.#at));
       this.#bulkLength -= count;

@@ -46,7 +46,10 @@ interface Client extends ClientState, Waiter {
   readonly memory: { readonly inputBytes: number };
   /** The monotonic time at which the current command was first parked; 0 if it was not. */
   readonly parkedAtMs: number;
-  readonly input: { readonly decoder: { readonly requestBytes: number }; stop(): void };
+  readonly input: {
+    readonly decoder: { readonly requestBytes: number; limitError(tooBig: string): string };
+    stop(): void;
+  };
   park(entry: CommandEntry, args: Arguments): unknown;
   hold(entry: CommandEntry, args: Arguments): void;
   hasAbandoned(entry: CommandEntry, args: Arguments): boolean;
@@ -309,11 +312,12 @@ function queue<S extends Client>(
   const { transaction, output } = session;
   // A transaction that will be aborted does not store its commands.
   if (!transaction.broken) transaction.add(entry, args, host.formatLevel);
-  if (transaction.bytes > session.input.decoder.requestBytes) {
+  const { decoder } = session.input;
+  if (transaction.bytes > decoder.requestBytes) {
     transaction.abort();
-    if (host.limits.skipsLargeRequests === true)
-      refuse(session, host, entry, ERRORS.transactionTooBig);
-    else endByError(session, host, ERRORS.transactionTooBig);
+    const error = decoder.limitError(ERRORS.transactionTooBig);
+    if (host.limits.skipsLargeRequests === true) refuse(session, host, entry, error);
+    else endByError(session, host, error);
     return;
   }
   const from = output.writer.length;

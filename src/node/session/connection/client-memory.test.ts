@@ -335,6 +335,40 @@ test.each([
   expect(host.serving.waits.count('memory')).toBe(0);
 });
 
+test(`a request within its limit gets OOM if memory stays short (SEED=${SEED})`, () => {
+  const random = new Prng(SEED);
+  for (const isTransaction of [false, true]) {
+    const host = new TestHost();
+    const { clientMemory } = host.serving;
+    host.limits = { ...host.limits, queryBufferBytes: 20 * KIB * KIB, skipsLargeRequests: true };
+    host.serving.budget = { ...host.serving.budget, clientBytes: 80 * KIB * KIB };
+    const client = host.connect();
+    const count = 100 + random.below(80);
+    const whole = request('SET', 'k', LARGE.repeat(count));
+    const pieces = isTransaction
+      ? [request('MULTI'), ...Array(count).fill(request('SET', 'k', LARGE))]
+      : Array.from({ length: count + 1 }, (_, at) =>
+          whole.subarray(at * LARGE.length, (at + 1) * LARGE.length),
+        );
+    const send = (): string => {
+      for (const piece of pieces) {
+        client.raw(piece);
+        pass(host, 10);
+        if (clientMemory.requests.isStarved) pass(host, 5100);
+      }
+      return client.connection.take().replaceAll(/\+\w+\r\n/g, '');
+    };
+    clientMemory.freeBytes = 0;
+    expect(send()).toMatch(/^-OOM too little free memory[^\n]*\n$/);
+    expect(client.send('EXEC')).toMatch(isTransaction ? /^-EXECABORT/ : /^-ERR EXEC without/);
+    expect(client.send('EXISTS', 'k')).toBe(':0\r\n');
+    clientMemory.freeBytes = 400 * KIB * KIB;
+    expect(send()).toBe('');
+    if (isTransaction) client.send('EXEC');
+    expect(client.send('EXISTS', 'k')).toBe(':1\r\n');
+  }
+});
+
 test('EXEC measures the free memory after the input of a large command is freed', () => {
   const host = new TestHost();
   const { clientMemory } = host.serving;
