@@ -11,7 +11,8 @@
  *
  * In the last two cases, the member then returns the free pages of the C heap to the kernel. Otherwise it keeps those
  * pages, because a member under load needs them again at once. V8 also keeps the pages that its heap has once used,
- * for example for search results. The member returns those if little memory is free.
+ * for example for search results. The member returns those if little memory is free. V8 does not report them, and
+ * the member's estimate can miss some, so it shrinks the heap regardless before it refuses a request.
  *
  * V8's young generation (the heap space for new objects) grows to 64 MiB under load, and V8 keeps its pages even if
  * it shrinks again. On a member with less than 1 GiB, its growth is therefore stopped early. If little memory is free,
@@ -36,6 +37,8 @@ const SCARCE_FRACTION = 0.2;
 const CLOSED_BYTES = 4 * MIB;
 /** The free pages of V8's heap that justify shrinking the heap. */
 const SHRINKABLE_BYTES = 16 * MIB;
+/** A request that waits for memory causes a shrink at this interval, which is shorter than its wait. */
+const STARVED_SHRINK_MS = 3000;
 const FIRST_REPEAT_MS = 1000;
 const LONGEST_REPEAT_MS = 16_000;
 /** Below this memory limit, the young generation stops growing when it has reached the following size. */
@@ -66,11 +69,13 @@ export class GcMonitor {
   #trimsAgain = false;
   #checkedAtMs = 0;
   #collectedAtMs = 0;
+  #shrunkAtMs = 0;
   #repeatAfterMs = FIRST_REPEAT_MS;
   #young: YoungGeneration = 'growing';
   #hasShrunkYoung = false;
   readonly #limitsYoungGeneration: boolean;
   readonly #collect: () => void;
+  readonly #shrink: () => void;
   readonly #trim: () => void;
   readonly #residentBytes: () => number;
 
@@ -83,9 +88,11 @@ export class GcMonitor {
     trim: () => void,
     collect = collectGarbage,
     residentBytes = measureResidentBytes,
+    shrink = shrinkHeap,
   ) {
     this.#residentBytes = residentBytes;
     this.#collect = collect;
+    this.#shrink = shrink;
     this.#trim = trim;
     const limit = memoryLimitBytes || Number.POSITIVE_INFINITY;
     this.#limitsYoungGeneration = limit < SMALL_MEMBER_BYTES;
@@ -129,7 +136,8 @@ export class GcMonitor {
       (isScarce || elapsedMs >= FIRST_REPEAT_MS);
     if (!hasGrown && !haveClosed && !isRepeatDue) return;
     this.#collect();
-    if (isScarce) this.#shrinkHeapIfSparse();
+    const isShrinkDue = isStarved && nowMs - this.#shrunkAtMs >= STARVED_SHRINK_MS;
+    if (isShrinkDue || (isScarce && this.#isHeapSparse)) this.#shrinkHeap(nowMs);
     if (isScarce || haveClosed) {
       this.#trim();
       this.#trimsAgain = true;
@@ -150,9 +158,13 @@ export class GcMonitor {
     return residentBytes;
   }
 
-  #shrinkHeapIfSparse(): void {
-    if (this.#maxHeapBytes - heapSpace('old_space').space_used_size < SHRINKABLE_BYTES) return;
-    shrinkHeap();
+  get #isHeapSparse(): boolean {
+    return this.#maxHeapBytes - heapSpace('old_space').space_used_size >= SHRINKABLE_BYTES;
+  }
+
+  #shrinkHeap(nowMs: number): void {
+    this.#shrink();
+    this.#shrunkAtMs = nowMs;
     this.#maxHeapBytes = 0;
     if (this.#limitsYoungGeneration) this.#setYoung('shrunk');
   }
@@ -164,7 +176,7 @@ export class GcMonitor {
     // Loading the program or a snapshot can grow the young generation fully before the first check.
     if (youngBytes >= OVERSIZED_YOUNG_BYTES && !this.#hasShrunkYoung) {
       this.#hasShrunkYoung = true;
-      shrinkHeap();
+      this.#shrink();
       return 0;
     }
     this.#setYoung('limited');
