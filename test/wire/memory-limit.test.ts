@@ -236,7 +236,9 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
       await declare('');
       const keys = times(100, (i) => `captured:${i}`);
       expect(await client.call('DEL', '__changes__:all:0', ...keys)).toBe(':101');
-      expect(await client.call('SET', 'large', Buffer.alloc(32 * MIB, 'l'))).toBe('+OK');
+      const reply = await client.call('SET', 'large', Buffer.alloc(32 * MIB, 'l'));
+      const info = await client.call('INFO', 'memory', 'persistence');
+      expect(reply, `after SET: ${info}`).toBe('+OK');
     },
     120_000,
   );
