@@ -488,6 +488,8 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     if (output.bytesSoFar + this.connection.bufferedBytes > host.limits.maxUnreadBytes)
       this.cutOff();
     else host.awaitTurn(this);
+    // EXEC will fail. If the queue were kept, it would make each later command wait for memory again.
+    if (decoder.isSkipping && this.transaction.open) this.transaction.abort();
     if (host.clientMemory.isInputTight) decoder.trim(0);
     else if (this.input.stopped) decoder.trim();
     this.memory.measure();

@@ -110,7 +110,8 @@ export class RequestDecoder {
   skipError = '';
   /** The current value of {@link DecoderLimits.requestBytes}. */
   requestBytes = 0;
-  #isSkipping = false;
+  /** The rest of the current request is discarded as it arrives. */
+  isSkipping = false;
 
   /** The input being parsed is #source[#commandStart, #end), and it is parsed up to #at. */
   #source: Uint8Array = NONE;
@@ -387,14 +388,14 @@ export class RequestDecoder {
       }
       const end = this.#at + this.#bulkLength;
       if (end + 2 > this.#end) return 'more';
-      if (!this.#isSkipping) this.args.push(this.#at, end);
+      if (!this.isSkipping) this.args.push(this.#at, end);
       this.#at = end + 2;
       this.#bulkLength = UNKNOWN;
       this.#missing--;
     }
     this.#commandStart = this.#at;
-    if (!this.#isSkipping) return 'command';
-    this.#isSkipping = false;
+    if (!this.isSkipping) return 'command';
+    this.isSkipping = false;
     return 'skipped';
   }
 
@@ -406,8 +407,8 @@ export class RequestDecoder {
   /** Begins to discard the current request. Returns false if the connection must close instead. */
   #skip(error: string): boolean {
     if (this.#limits.skipsLarge !== true || this.#missing === 0) return false;
-    if (!this.#isSkipping) this.skipError = error;
-    this.#isSkipping = true;
+    if (!this.isSkipping) this.skipError = error;
+    this.isSkipping = true;
     this.args.reset(this.#source);
     return true;
   }
@@ -513,7 +514,7 @@ export class RequestDecoder {
       this.isOverLimit = !this.#skip(error);
       if (this.isOverLimit) return this.#fail(error);
     }
-    if (this.#isSkipping) {
+    if (this.isSkipping) {
       const count = Math.max(0, Math.min(this.#bulkLength, this.#end - this.#at));
       this.#bulkLength -= count;
       this.#at += count;

@@ -369,6 +369,44 @@ test(`a request within its limit gets OOM if memory stays short (SEED=${SEED})`,
   }
 });
 
+test(`a transaction waits for free memory only once (SEED=${SEED})`, () => {
+  const random = new Prng(SEED);
+  for (let round = 0; round < 6; round++) {
+    const host = new TestHost();
+    const { clientMemory } = host.serving;
+    host.limits = { ...host.limits, queryBufferBytes: 20 * MIB, skipsLargeRequests: true };
+    host.serving.budget = { ...host.serving.budget, clientBytes: 80 * MIB };
+    const client = host.connect();
+    const valueBytes = 2 ** (10 + random.below(11));
+    const sets = Array(Math.ceil((12 * MIB) / valueBytes)).fill(
+      request('SET', 'k', 'v'.repeat(valueBytes)),
+    );
+    const hasTypo = round % 2 === 1;
+    if (hasTypo) sets.splice(random.below(sets.length), 0, request('UNKNOWN'));
+    const bytes = Buffer.concat([request('MULTI'), ...sets, request('EXEC')]);
+    clientMemory.freeBytes = 0;
+    let waits = 0;
+    let replies = '';
+    for (let at = 0; at < bytes.length; ) {
+      const end = at + 1 + random.below(64 * KIB);
+      client.raw(bytes.subarray(at, end));
+      at = end;
+      pass(host, 10);
+      if (clientMemory.requests.isStarved) {
+        waits++;
+        pass(host, 5100);
+      }
+      replies += client.connection.take();
+    }
+    const lines = replies.split('\r\n').slice(0, -1);
+    expect(waits).toBeLessThanOrEqual(1);
+    expect(lines).toHaveLength(sets.length + 2);
+    expect(lines.at(-1)).toMatch(/^-EXECABORT/);
+    expect(replies).toContain(hasTypo ? '-ERR unknown command' : '-OOM too little free memory');
+    expect(client.send('EXISTS', 'k')).toBe(':0\r\n');
+  }
+});
+
 test('EXEC measures the free memory after the input of a large command is freed', () => {
   const host = new TestHost();
   const { clientMemory } = host.serving;
