@@ -2,7 +2,7 @@
  * Lists the known cases in which a reference server (Redis 7.0 or Valkey 8.0) replies differently from Holdfast, which
  * implements Redis 7.2. Any difference that is not listed fails the tests.
  */
-import type { Line } from './draw.ts';
+import { KEYS, type Line } from './draw.ts';
 import { infoAsIn70 } from './families/streams.ts';
 import type { OracleName } from './oracles.ts';
 import { parseReply } from './reply-parser.ts';
@@ -216,4 +216,12 @@ export function storesDifference(oracle: OracleName, line: Line): boolean {
 export function withSettledEncoding(line: Line): Line[] {
   const mayCopy = /^sdiffstore$/i.test(line[0]) && line.length > 4;
   return mayCopy ? [line, ['TTL', line[1]], ['SUNIONSTORE', line[1], line[1]]] : [line];
+}
+
+/**
+ * If SET has an expiry time in the past, Valkey 8.0 deletes the key at once. Redis and Holdfast count it in DBSIZE
+ * until a lookup or active expiry removes it, so EXISTS removes such keys first.
+ */
+export function withSettledExpiry(line: Line): Line[] {
+  return /^dbsize$/i.test(line[0]) ? [['EXISTS', ...KEYS], line] : [line];
 }

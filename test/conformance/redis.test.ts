@@ -272,6 +272,7 @@ test('expiry times in the past delete or hide keys as in Redis', async () => {
     lines.push(['SET', 'k', 'v'], [name, 'k', time, 'GT'], [name, 'k', time], ['TTL', 'k']);
     lines.push(['HSET', 'h', 'f', 'v'], [name, 'h', time, 'LT'], ['HLEN', 'h'], ['DBSIZE']);
   }
+  lines.push(['SET', 'k', 'v', 'PXAT', '1'], ['DBSIZE'], ['EXISTS', 'k'], ['DBSIZE']);
   lines.push(['SET', 'k', '5', 'PXAT', '1'], ['INCR', 'k'], ['TTL', 'k'], ['GETSET', 'k', '1']);
   lines.push(['SET', 'k', 'v', 'PXAT', '1'], ['HSET', 'k', 'f', 'v'], ['TYPE', 'k'], ['DEL', 'k']);
   lines.push(

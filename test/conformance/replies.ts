@@ -1,7 +1,12 @@
 /** Runs the same commands on a real server and on Holdfast, and compares each reply. */
 import { expect } from 'vitest';
 import { isUnfinishedScan, normalize, REPLAYS, timesAgree } from './compare.ts';
-import { isKnownDifference, storesDifference, withSettledEncoding } from './differences.ts';
+import {
+  isKnownDifference,
+  storesDifference,
+  withSettledEncoding,
+  withSettledExpiry,
+} from './differences.ts';
 import type { Line } from './draw.ts';
 import { differOnlyInTies, mayStoreTie, type Ties, tiesOf } from './geo-ties.ts';
 import type { OracleName } from './oracles.ts';
@@ -26,7 +31,7 @@ export async function compareReplies(
   const ours: string[] = [];
   const sent: Line[] = [];
   const expected: (string | null)[] = [];
-  for (const line of commands.flatMap(withSettledEncoding)) {
+  for (const line of commands.flatMap(withSettledEncoding).flatMap(withSettledExpiry)) {
     const tied = tiesOf(line, run);
     if (storesDifference(context.oracle, line) || mayStoreTie(line, tied)) continue;
     lines.push(line);
