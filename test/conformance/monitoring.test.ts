@@ -132,8 +132,9 @@ test('at maxmemory, writes are accepted again as soon as a deletion frees memory
     const redis = await RedisConnection.open(port);
     for (const [what, deletion] of Object.entries(DELETIONS)) {
       await redis.call('CONFIG', 'SET', 'maxmemory', '0');
-      await redis.call('DEL', 'large', 'kept');
-      await redis.call('SET', 'long', 'v'.repeat(5_000_000));
+      await redis.call('DEL', 'large', 'long', 'kept');
+      // A large SET would enlarge the query buffer, which Redis counts in used_memory and shrinks at any moment.
+      await redis.call('SETRANGE', 'long', '4999999', 'v');
       for (let from = 0; from < 100_000; from += 10_000) {
         const members = Array.from({ length: 10_000 }, (_, i) => `member:${from + i}`);
         await redis.call('SADD', 'large', ...members);
