@@ -10,6 +10,8 @@ const POLL = { interval: 20, timeout: 30_000 };
 /** The clients of one round send or receive about this much at most. */
 const MAX_ROUND_BYTES = 700 * MIB;
 const MAX_IDLE_CLIENTS = 11_000;
+/** Client buffers leave this much memory free, for two of the largest replies. */
+const REPLY_RESERVE_BYTES = 2 * 48 * MIB;
 const LIMIT_ERROR =
   /^(OOM|EXECABORT) |^ERR .*(exceeds?|limit|too many|not enough memory|rolled back|timeout)/;
 const WRAPPER = "return {redis.call('LPOP', 'queue'), redis.call(unpack(ARGV))}";
@@ -73,6 +75,7 @@ export async function runRound(shard: Shard, load: Load, plan: Plan): Promise<st
   if (plan.hasSnapshot)
     await shard.cluster.clientOf((await shard.cluster.primaryOf('0001')) ?? '').checkpoint();
 
+  const freeBeforeBytes = shard.freeBytes();
   const running = Promise.all(
     clients.map(({ socket }, at) => run(socket, requestsOf(load, plan, `key${at}`), plan.reader)),
   );
@@ -90,10 +93,11 @@ export async function runRound(shard: Shard, load: Load, plan: Plan): Promise<st
     'L1: errors name a limit',
   ).toEqual([]);
   expect(fits && plan.scale < 1 ? errors : [], 'L2: a load that fits succeeds').toEqual([]);
-  // A client that writes more than the member can hold, and reads nothing meanwhile, makes no progress (L4).
-  const mayDeadlock = plan.reader === 'late' && plan.form === 'pipeline' && plan.scale > 2;
   const closed = outcomes.filter(({ isClosed }) => isClosed).length;
-  expect(mayDeadlock ? 0 : closed, 'L3: no client with progress is closed').toBe(0);
+  // Garbage can distort either measurement, so the larger one counts.
+  const spareBytes = Math.max(freeBeforeBytes, shard.freeBytes()) - REPLY_RESERVE_BYTES;
+  if (!mayDeadlock(plan, spareBytes))
+    expect(closed, 'L3: no client with progress is closed').toBe(0);
   await checkData(observer, load, plan, outcomes, jobs);
   const evictedNow = await infoOf(observer, 'stats', 'evicted_keys');
   expect(fits ? evictedNow - evicted : 0, 'L7: only live data evicts').toBe(0);
@@ -103,6 +107,15 @@ export async function runRound(shard: Shard, load: Load, plan: Plan): Promise<st
   await cleanUp(direct);
   const failed = outcomes.filter((outcome) => outcome.errors.size > 0).length;
   return `${closed} closed, ${failed} refused ${errors.at(0)?.slice(0, 90) ?? ''}`;
+}
+
+/**
+ * A client that writes more than the member can hold, and reads nothing meanwhile, makes no progress (L4). The member
+ * always holds half of a limit, and holds twice the limit if that fits into `spareBytes`.
+ */
+function mayDeadlock({ reader, form, scale, size, clients }: Plan, spareBytes: number): boolean {
+  const isTooLarge = scale > 2 || (scale > 1 && size * clients > spareBytes);
+  return reader === 'late' && form === 'pipeline' && isTooLarge;
 }
 
 async function addBystanders({ bystanders }: Load, { size }: Plan, open: Connector) {

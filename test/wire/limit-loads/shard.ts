@@ -13,6 +13,8 @@ import { MIB } from './loads.ts';
 
 export type Shard = Awaited<ReturnType<typeof startShard>>;
 
+const DATA_MEMBER_BYTES = 512 * MIB;
+
 /** On a busy machine the default timeouts would cause elections, which close connections. */
 const nodeOptions = {
   electionTimeoutMs: 1500,
@@ -25,7 +27,9 @@ export async function startShard(spec: object) {
   const cgroups = new MemoryCgroups();
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-limits-'));
   const names = ['001', '002', 'l01'].map((name) => `shop-0001-${name}`);
-  for (const name of names) cgroups.add(name, (name.includes('-l') ? 192 : 512) * MIB);
+  const dataNames = names.filter((name) => !name.includes('-l'));
+  for (const name of names)
+    cgroups.add(name, dataNames.includes(name) ? DATA_MEMBER_BYTES : 192 * MIB);
   vi.stubEnv('NODE_OPTIONS', `${process.env['NODE_OPTIONS'] ?? ''} ${cgroups.nodeOptions}`);
   const manifest = {
     apiVersion: 'holdfast.dev/v1alpha1',
@@ -53,6 +57,9 @@ export async function startShard(spec: object) {
     closeClients,
     restarts: () => names.map((name) => cluster.restartsOf(name)),
     takePeaksMib: () => names.map((name) => Math.round(cgroups.takePeakBytes(name) / MIB)),
+    /** The free memory in the cgroup of the fuller data member. */
+    freeBytes: () =>
+      DATA_MEMBER_BYTES - Math.max(...dataNames.map((name) => cgroups.residentBytes(name))),
     async connectorTo(role: 'primary' | 'replica') {
       const primary = await cluster.primaryOf('0001');
       const [{ ports }] = cluster
