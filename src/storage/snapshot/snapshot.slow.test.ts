@@ -190,8 +190,12 @@ test('a loaded keyspace uses at most 5% more memory than its source', () => {
   const { keyspace } = driver;
   keyspace.openBatch = 2;
   keyspace.committed(1);
-  const { driver: loaded } = load(fileOf(keyspace));
-  expect(loaded.keyspace.memoryBytes).toBeLessThan(keyspace.memoryBytes * 1.05);
+  // Neither keyspace has a tier, because spilled values would not count.
+  const loaded = new Driver('replica', [5, 6], null).keyspace;
+  const reader = new SnapshotReader(loaded);
+  reader.push(fileOf(keyspace));
+  reader.end();
+  expect(loaded.memoryBytes).toBeLessThan(keyspace.memoryBytes * 1.05);
 });
 
 test('the snapshot of an empty keyspace is valid', () => {
