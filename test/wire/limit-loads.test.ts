@@ -11,7 +11,8 @@ import { fill, planRound, runRound } from './limit-loads/round.ts';
 import { startShard } from './limit-loads/shard.ts';
 import { tryCgroups } from './memory-cgroups.ts';
 
-const ROUND_TIMEOUT_MS = 120_000;
+/** Ends a round that hangs. The longest one takes about a minute on two CPUs. */
+const ROUND_TIMEOUT_MS = 300_000;
 const SHARDS = [
   ['an empty shard', 0, {}],
   ['a half-full shard', 96, {}],
