@@ -191,11 +191,8 @@ test('a loaded keyspace uses at most 5% more memory than its source', () => {
   keyspace.openBatch = 2;
   keyspace.committed(1);
   // Neither keyspace has a tier, because spilled values would not count.
-  const loaded = new Driver('replica', [5, 6], null).keyspace;
-  const reader = new SnapshotReader(loaded);
-  reader.push(fileOf(keyspace));
-  reader.end();
-  expect(loaded.memoryBytes).toBeLessThan(keyspace.memoryBytes * 1.05);
+  const { driver: loaded } = load(fileOf(keyspace), [5, 6], null);
+  expect(loaded.keyspace.memoryBytes).toBeLessThan(keyspace.memoryBytes * 1.05);
 });
 
 test('the snapshot of an empty keyspace is valid', () => {

@@ -3,6 +3,7 @@ import { utf8 } from '#base/bytes.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
+import { testTier } from '#storage/keyspace/testing/memory-file.ts';
 import type { SnapshotHead } from '#storage/snapshot/format.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { SnapshotWriter } from '#storage/snapshot/writer.ts';
@@ -57,8 +58,9 @@ export function fileOf(keyspace: Keyspace, head: SnapshotHead = HEAD): Uint8Arra
 export function load(
   file: Uint8Array,
   hashSeed: readonly [number, number] = [5, 6],
+  tier = testTier(),
 ): { driver: Driver; records: number; digest: string } {
-  const driver = new Driver('replica', hashSeed);
+  const driver = new Driver('replica', hashSeed, tier);
   const reader = new SnapshotReader(driver.keyspace);
   for (let at = 0; at < file.length; at += 50_000) reader.push(file.subarray(at, at + 50_000));
   return { driver, ...reader.end() };
