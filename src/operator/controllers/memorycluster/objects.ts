@@ -152,14 +152,19 @@ function removals(view: ClusterView): readonly Action[] {
   });
 }
 
-/** Returns the members' claims whose annotation shows that they hold another cluster's data. */
+/**
+ * Returns the members' claims whose annotation shows that they hold another cluster's data. Until the cluster has an
+ * ID, the claims of members that its spec lacks also count, because a new ID would prevent their adoption.
+ */
 export function foreignClaims(view: ClusterView): readonly KubeObject[] {
-  return view.members.flatMap((member) => {
+  const ofMembers = view.members.flatMap((member) => {
     const claim = claimOf(view.observed, member, view.claimGenerations.get(member.name) ?? 1);
     if (claim === undefined) return [];
     const id = clusterIdOf(claim);
     return id !== '' && id === view.wantedClusterId ? [] : [claim];
   });
+  if (ofMembers.length > 0 || view.wantedClusterId !== '') return ofMembers;
+  return claimsOf(view.observed).filter((claim) => clusterIdOf(claim) !== '');
 }
 
 export function liveSet(view: ClusterView, member: Pick<Member, 'name'>): KubeObject | undefined {

@@ -56,6 +56,23 @@ test('claims of a deleted cluster block a new one, and the message names both fi
   expect(actions.filter((line) => /make-ca|Claim|StatefulSet/.test(line))).toEqual([]);
 });
 
+test('any one claim blocks a new cluster until it is adopted, even if the new spec lacks its member', () => {
+  const claims = [...madeAgain({}, serving({ spec: { numReplicasPerShard: 2 } })).live];
+  expect(claims).toHaveLength(3);
+  for (const numReplicasPerShard of [0, 1, 2]) {
+    for (const claim of claims) {
+      const only = (spec: object) => ({
+        ...madeAgain({ numReplicasPerShard, ...spec }),
+        live: new Map([claim]),
+      });
+      expect(condition(only({}), 'Stalled')?.message).toContain(`adoptClusterId to ${CLUSTER_ID}`);
+      expect(summarizeActions(plan(only({}), NOW)).join()).not.toContain('make-ca');
+      const makeCa = { type: 'make-ca', ca: 'peer', clusterId: CLUSTER_ID };
+      expect(plan(only(adopting), NOW).actions).toContainEqual(makeCa);
+    }
+  }
+});
+
 test("an adopting cluster gets a peer CA with the claims' cluster ID, even if it has a CA with another ID", () => {
   const again = madeAgain(adopting);
   const makeCa = { type: 'make-ca', ca: 'peer', clusterId: CLUSTER_ID };
