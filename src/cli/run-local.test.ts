@@ -14,7 +14,7 @@ import {
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Redis } from 'ioredis';
+import { Cluster, Redis } from 'ioredis';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { API_VERSION } from '#api/kinds.ts';
 import { choosePorts } from '#local/ports.ts';
@@ -192,6 +192,26 @@ test('a cluster with two shards is backed up although its manifest asks for stan
   const run = local('--once');
   expect(await run.ended).toBe(0);
   expect(run.stdout).toMatch(/snapshot monday: shop.* 0 keys/);
+}, 240_000);
+
+test('a refused scale-in is never reported as applied, and --once exits with 1', async () => {
+  const resources = { limits: { memory: '320Mi' } };
+  save(cluster('shop', { numShards: 2, resources }));
+  const first = local();
+  await first.until('Running until Ctrl-C');
+  const client = new Cluster([{ host: '127.0.0.1', port: basePort }]);
+  onTestFinished(() => client.disconnect());
+  for (const key of 'abcd') await client.setrange(key, 12_000_000, 'x');
+  client.disconnect();
+  await first.stop();
+
+  save(cluster('shop', { numShards: 1, resources }));
+  const refused = local('--once');
+  expect(await refused.ended).toBe(1);
+  expect(refused.stderr).toMatch(/^shop does not match its manifest: .*numShards/);
+  expect(refused.stdout).not.toContain('match the manifest');
+  save(cluster('shop', { numShards: 2, resources }));
+  expect(await local('--once').ended).toBe(0);
 }, 240_000);
 
 test('the partitions of a capture change neither in a running cluster nor across a restart', async () => {

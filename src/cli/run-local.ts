@@ -118,8 +118,16 @@ async function untilStarted(
       if (problem !== '' && once) process.exitCode = EXIT.failed;
     }
   }
-  if (once) await Promise.all([...ready.values()].map((cluster) => cluster.settled()));
+  if (once) await Promise.all([...ready.values()].map(untilMatching));
   else console.log('\nRunning until Ctrl-C.');
+}
+
+/** Waits until shards and members match the manifest. Rejects if the shard count is refused. */
+async function untilMatching(cluster: LocalCluster): Promise<void> {
+  await cluster.settled();
+  const refused = cluster.observation?.refused ?? '';
+  if (refused !== '')
+    throw new CommandError(`${cluster.name} does not match its manifest: ${refused}`);
 }
 
 /** Returns null while the Snapshot has work left, and then the reason why it has failed, or ''. */

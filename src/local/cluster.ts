@@ -569,7 +569,7 @@ export class LocalCluster {
       }
       const { missing, changing } = progress;
       if (changing.length + observed.departed.length > 0) this.#isChanging = true;
-      else if (this.#isChanging && missing.length === 0) {
+      else if (this.#isChanging && missing.length === 0 && observed.refused === '') {
         this.#isChanging = false;
         onEvent?.({ type: 'settled' });
       }
