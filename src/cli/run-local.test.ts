@@ -205,13 +205,33 @@ test('a refused scale-in is never reported as applied, and --once exits with 1',
   client.disconnect();
   await first.stop();
 
-  save(cluster('shop', { numShards: 1, resources }));
+  // The added replicas are a change that completes while the shard count stays refused.
+  save(cluster('shop', { numShards: 1, numReplicasPerShard: 1, resources }));
   const refused = local('--once');
   expect(await refused.ended).toBe(1);
   expect(refused.stderr).toMatch(/^shop does not match its manifest: .*numShards/);
   expect(refused.stdout).not.toContain('match the manifest');
   save(cluster('shop', { numShards: 2, resources }));
+  const reverted = local('--once');
+  expect(await reverted.ended).toBe(0);
+  expect(reverted.stdout).toContain('match the manifest');
+}, 240_000);
+
+test('with --once, every other value that the cluster refuses ends the command with exit code 1', async () => {
+  save(cluster('shop'));
   expect(await local('--once').ended).toBe(0);
+  const refused = [
+    [{ dataTiering: { capacity: '1Gi' } }, 'created without data tiering'],
+    [{ changeCaptures: [{ name: 'orders', maxBytes: '4Gi' }] }, 'the captures reserve 4Gi'],
+    [{ parameters: { 'maxmemory-policy': 'newest' } }, "maxmemory-policy 'newest' must be"],
+    [{ resources: { limits: { memory: '10Mi' } } }, 'limits.memory 10Mi is less than'],
+  ] as const;
+  for (const [spec, message] of refused) {
+    save(cluster('shop', spec));
+    const run = local('--once');
+    await run.until(message);
+    expect(await run.ended).toBe(1);
+  }
 }, 240_000);
 
 test('the partitions of a capture change neither in a running cluster nor across a restart', async () => {
