@@ -71,7 +71,7 @@ export function reshardingEvents(
   };
   const names = new Set(shards.map(({ name }) => name));
   const gone = (before?.shards ?? []).filter(
-    ({ name, slots }) => !names.has(name) && slots.length === 0,
+    ({ name, slots, bootstrapped }) => !names.has(name) && bootstrapped && slots.length === 0,
   );
   const [was, is] = [before?.pendingUpdates?.resharding, pendingUpdates?.resharding];
   return [
