@@ -213,7 +213,8 @@ export class Reconciler {
     if (state.now.served === true)
       await archiving.reconcile(definition, following.status, state.now.restoredFrom);
     const settings = this.#settingsOf(shards, memberList.shards);
-    await this.#recovery.advance(shards, this.#ownedBefore);
+    const wasWhole = state.now.served === true;
+    await this.#recovery.advance(shards, { owners: this.#ownedBefore, wasWhole });
     const missing: string[] = [];
     const changing: string[] = [];
     await Promise.all(

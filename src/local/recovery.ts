@@ -10,6 +10,7 @@ import { truncatedList } from '#api/truncated-list.ts';
 import { shellWord } from '#base/shell-word.ts';
 import { sendAction } from '#control/shards/send.ts';
 import { describeRemainder, planRecovery, remainderOf } from '#control/topology/recovery.ts';
+import type { PastOwnership } from '#control/topology/resharding.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import { type ClusterFiles, clusterFiles, readText, writeFile } from './files.ts';
 
@@ -93,17 +94,13 @@ export class Recovery {
     this.#options = options;
   }
 
-  /** @param before the slots that each shard owned in an earlier reconcile. */
-  async advance(
-    shards: readonly ShardView[],
-    before: readonly { readonly name: string; readonly slots: readonly string[] }[],
-  ): Promise<void> {
+  async advance(shards: readonly ShardView[], past: PastOwnership): Promise<void> {
     const { files, report } = this.#options;
     for (const shard of shards) this.#watch(shard);
     const argument = readText(files.recovery)?.trim();
     if (argument === undefined) return;
     if (this.#waitsForMembers(argument, shards)) return;
-    const plan = planRecovery(argument, shards, before);
+    const plan = planRecovery(argument, shards, past);
     if ('waitsFor' in plan) return;
     let refused = 'refused' in plan ? plan.refused : '';
     if ('member' in plan) {

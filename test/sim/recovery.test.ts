@@ -230,12 +230,10 @@ async function loseWhileMoving(seed: number, delayMs: number, isSource: boolean,
   for (const node of lost.members) if (node !== survivor) lost.crash(node);
   cluster.network.heal();
   const plan = (): ReturnType<typeof slotsLeftFor> =>
-    slotsLeftFor(
-      lost.name,
-      [...slotsOf(survivor), ...before[0].slots],
-      [see(lost), see(other)],
-      before,
-    );
+    slotsLeftFor(lost.name, [...slotsOf(survivor), ...before[0].slots], [see(lost), see(other)], {
+      owners: before,
+      wasWhole: true,
+    });
   cluster.pass(1000);
   expect(cluster.world.runUntilDone(() => 'slots' in plan(), 60_000)).toBe(true);
   const left = plan();

@@ -215,8 +215,8 @@ export const CLUSTER_CONDITIONS = {
     reasons: {
       AllAssigned: 'Every slot belongs to a shard.',
       Bootstrapping: [
-        'Shards are being created. A shard is formed when all of its members respond.',
-        'Wait. If this persists, check the `Stalled` and `MembersReachable` conditions.',
+        'Shards are being created or adopted. A shard is formed when all of its members respond, and its primary then reports its slots.',
+        'Wait. If this persists, check the `Stalled`, `QuorumHealthy` and `MembersReachable` conditions.',
       ],
       Unassigned: [
         'Some slots belong to no shard, because the disks of their shard were lost or were not adopted.',

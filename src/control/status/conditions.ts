@@ -3,10 +3,13 @@
  * constantly, such as durations. Pure.
  */
 import { truncatedList } from '#api/truncated-list.ts';
+import { hasAllSlots } from '#control/topology/resharding.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import { slotRangeText } from '#control/topology/slots.ts';
 import type { ClusterFacts, ClusterIntent } from './facts.ts';
 import { hasMajority, isBootstrapped, isOpening } from './quorum.ts';
+
+const SLOTS_UNKNOWN = 'the shards have not reported all slots yet';
 
 export function readyCondition(facts: ClusterFacts): ClusterIntent {
   const { spec, restoring } = facts;
@@ -15,7 +18,7 @@ export function readyCondition(facts: ClusterFacts): ClusterIntent {
     return { type, status: 'False', reason: 'Suspended', message: 'the cluster is suspended' };
   }
   const missing = shardsWithout(facts, (shard) => shard.serves);
-  const unassigned = unowned(facts);
+  const unassigned = unowned(facts) ?? (mayLackShard(facts) ? SLOTS_UNKNOWN : null);
   if (missing.length === 0 && unassigned !== null) {
     return { type, status: 'False', reason: 'ShardUnavailable', message: unassigned };
   }
@@ -59,6 +62,12 @@ export function slotsAssigned(facts: ClusterFacts): ClusterIntent {
   }
   const message = unowned(facts);
   if (message !== null) return { type, status: 'False', reason: 'Unassigned', message };
+  if (mayLackShard(facts)) {
+    const before = facts.previous?.conditions.find((one) => one.type === type);
+    return before?.reason === 'Unassigned'
+      ? { type, status: 'False', reason: 'Unassigned', message: before.message }
+      : { type, status: 'False', reason: 'Bootstrapping', message: SLOTS_UNKNOWN };
+  }
   return { type, status: 'True', reason: 'AllAssigned', message: 'all slots are assigned' };
 }
 
@@ -116,6 +125,15 @@ function isResuming({ previous, settled }: ClusterFacts): boolean {
     (shard) =>
       hasMajority(shard) || isOpening(shard) || shard.present.some(({ status }) => status === null),
   );
+}
+
+/** True until the primaries have reported all slots. Before that, a whole shard may be missing, as after an adoption. */
+function mayLackShard({ previous, shards }: ClusterFacts): boolean {
+  return !wereSlotsAssigned(previous) && !hasAllSlots(shards);
+}
+
+export function wereSlotsAssigned(status: ClusterFacts['previous']): boolean {
+  return status?.conditions.find(({ type }) => type === 'SlotsAssigned')?.status === 'True';
 }
 
 function unowned(facts: ClusterFacts): string | null {

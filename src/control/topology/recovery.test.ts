@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest';
 import type { MemberStatus } from '#protocol/admin/wire.ts';
 import { describeRemainder, planRecovery, remainderOf } from './recovery.ts';
+import type { PastOwnership } from './resharding.ts';
 import type { SeenMember, ShardView } from './shard.ts';
 
 type Seen = Parameters<typeof planRecovery>[1][number];
 
+const WHOLE: PastOwnership = { owners: [], wasWhole: true };
 const VOTERS = ['a1', 'b2', 'c3'];
 const STATUS = {
   formed: true,
@@ -54,12 +56,12 @@ test('a recovery request names the shard, the last entry, and the member by name
     lastTerm: 3,
     slots: [[0, 16383]],
   };
-  expect(planRecovery('0001/s-1:100', [LOST], [])).toEqual({ member: 's-1', request });
-  expect(planRecovery('0001/a1:100', [LOST], [])).toEqual({ member: 's-1', request });
+  expect(planRecovery('0001/s-1:100', [LOST], WHOLE)).toEqual({ member: 's-1', request });
+  expect(planRecovery('0001/a1:100', [LOST], WHOLE)).toEqual({ member: 's-1', request });
 });
 
 test('an invalid recovery request is refused with a reason', () => {
-  const refused = (argument: string, seen = LOST): unknown => planRecovery(argument, [seen], []);
+  const refused = (argument: string, seen = LOST): unknown => planRecovery(argument, [seen], WHOLE);
   expect(refused('')).toEqual({ refused: 'nothing is not SHARD/MEMBER:INDEX' });
   expect(refused('0001')).toEqual({ refused: '0001 is not SHARD/MEMBER:INDEX' });
   expect(refused('0007/s-1:100')).toEqual({ refused: 'there is no shard 0007' });
@@ -83,12 +85,14 @@ test('an invalid recovery request is refused with a reason', () => {
 
 test('a recovery that succeeded without a response is reported as done', () => {
   const led = { memberId: 'a1', leader: 'a1', lease: true, term: 2 ** 40, voters: ['a1'] };
-  expect(planRecovery('0001/s-1:100', [shard([member('s-1', led)])], [])).toEqual({ isDone: true });
+  expect(planRecovery('0001/s-1:100', [shard([member('s-1', led)])], WHOLE)).toEqual({
+    isDone: true,
+  });
 });
 
 test('the shard continues with the slots that it had and no other shard owns, regardless of its log', () => {
-  const slotsBeside = (seen: Seen, before: Parameters<typeof planRecovery>[2] = []): unknown => {
-    const plan = planRecovery('0001/s-1:100', [LOST, seen], before);
+  const slotsBeside = (seen: Seen, owners: PastOwnership['owners'] = []): unknown => {
+    const plan = planRecovery('0001/s-1:100', [LOST, seen], { ...WHOLE, owners });
     return 'request' in plan ? plan.request.slots : plan;
   };
   expect(slotsBeside(other(['0-99', '8000-16383']))).toEqual([[100, 7999]]);
@@ -106,7 +110,7 @@ test('the shard continues with the slots that it had and no other shard owns, re
   const plan = planRecovery(
     '0001/s-1:100',
     [half, other(['0-4']), { ...gone, record: undefined }],
-    before,
+    { ...WHOLE, owners: before },
   );
   expect(plan).toMatchObject({
     request: {

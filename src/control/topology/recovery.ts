@@ -10,7 +10,7 @@ import type { MemberStatus, RecoverRequest } from '#protocol/admin/wire.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import { generationOf } from '#base/generation.ts';
 import { leaderAmong } from './membership.ts';
-import { slotsLeftFor } from './resharding.ts';
+import { type PastOwnership, slotsLeftFor } from './resharding.ts';
 import type { SeenMember, ShardView } from './shard.ts';
 
 export interface Survivor {
@@ -95,12 +95,11 @@ export type RecoveryPlan =
 /**
  * Validates a recovery request and returns the action to take.
  * @param argument `<shard>/<member or memberId>:<index of its last entry>`
- * @param before the slots that each shard owned in an earlier reconcile.
  */
 export function planRecovery(
   argument: string,
   shards: readonly LostShard[],
-  before: readonly { readonly name: string; readonly slots: readonly string[] }[],
+  past: PastOwnership,
 ): RecoveryPlan {
   const [, shardName = '', survivorName = '', index = ''] =
     /^([^/]+)\/([^:]+):(\d+)$/.exec(argument) ?? [];
@@ -128,9 +127,9 @@ export function planRecovery(
   if (lastIndex !== Number(index)) {
     return { refused: `the last entry of ${named.name} is ${lastIndex}, not ${index}` };
   }
-  const { slots: known = [] } = before.find(({ name }) => name === shardName) ?? {};
+  const { slots: known = [] } = past.owners.find(({ name }) => name === shardName) ?? {};
   const had = [...survivor.status.slots, ...known];
-  const slots = slotsLeftFor(shardName, had, shards, before);
+  const slots = slotsLeftFor(shardName, had, shards, past);
   if ('waitsFor' in slots) return slots;
   return {
     member: named.name,

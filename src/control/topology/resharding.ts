@@ -81,21 +81,29 @@ export function unownedSlots(
   return freeSlots([...owners, ...past]);
 }
 
+/** The slot ownership that earlier reconciles observed. */
+export interface PastOwnership {
+  /** The last known slots of each shard. They apply to shards that have no primary now. */
+  readonly owners: readonly { readonly name: string; readonly slots: readonly string[] }[];
+  /** True if these shards have owned all slots. Otherwise a whole shard may be missing, as after an adoption. */
+  readonly wasWhole: boolean;
+}
+
 /**
- * Returns the slots of a shard whose log may have missed migrations: all slots that no other shard owns. If the slots
- * of some other shard are unknown, it starts from the slots that this shard was reported to own instead.
+ * Returns the slots of a shard whose log may have missed migrations: all slots that no other shard owns. If another
+ * shard may be missing, or its slots are unknown, it starts from the slots that this shard was reported to own instead.
  * @param had the shard's slots according to its log or an earlier reconcile.
- * @param before the owners in an earlier reconcile. They apply to other shards that have no primary either.
  */
 export function slotsLeftFor(
   shard: string,
   had: readonly string[],
   shards: readonly Pick<ShardView, 'name' | 'primary' | 'record'>[],
-  before: readonly { readonly name: string; readonly slots: readonly string[] }[],
+  { owners: before, wasWhole }: PastOwnership,
 ): { readonly slots: readonly SlotRange[] } | { readonly waitsFor: string } {
   const others = shards.filter(({ name }) => name !== shard);
   // Slots that another shard released but this one never committed also belong to this shard.
-  const areKnown = others.every(({ record, primary }) => record !== undefined && primary);
+  const areKnown =
+    wasWhole && others.every(({ record, primary }) => record !== undefined && primary);
   const left = new Uint8Array(SLOT_COUNT).fill(areKnown ? 1 : 0);
   for (const [first, last] of had.map(parseSlotRange)) left.fill(1, first, last + 1);
   for (const { name, primary, record } of others) {

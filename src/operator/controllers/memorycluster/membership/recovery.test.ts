@@ -3,6 +3,8 @@
  */
 import { expect, test } from 'vitest';
 import { parseManifest } from '#api/schema/parse.ts';
+import { shardNames } from '#control/topology/members.ts';
+import { equalSlotRanges } from '#control/topology/slots.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
@@ -12,6 +14,7 @@ import {
   serving,
   withMember,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
+import { Cluster, condition } from '#operator/controllers/memorycluster/testing/resharding.ts';
 
 const LEFT = 'shop-0001-002';
 const ANNOTATION = 'holdfast.dev/unsafe-recover';
@@ -38,11 +41,10 @@ function recoveries(observed: Observed) {
 
 test('the condition suggests the annotation, and no recovery starts without it', () => {
   const { status } = plan(lost(), NOW);
-  const condition = status.conditions.find(({ type }) => type === 'QuorumHealthy');
-  expect(condition).toMatchObject({ status: 'False', reason: 'MajorityLost' });
-  expect(condition?.message).toContain(`${LEFT} (log up to entry 1234 of term 7)`);
-  const [, order = ''] =
-    /holdfast\.dev\/unsafe-recover=(\S+)$/.exec(condition?.message ?? '') ?? [];
+  const quorum = condition(status, 'QuorumHealthy');
+  expect(quorum).toMatchObject({ status: 'False', reason: 'MajorityLost' });
+  expect(quorum?.message).toContain(`${LEFT} (log up to entry 1234 of term 7)`);
+  const [, order = ''] = /holdfast\.dev\/unsafe-recover=(\S+)$/.exec(quorum?.message ?? '') ?? [];
   expect(order).toBe(`0001/${LEFT}:1234@1`);
   expect(recoveries(lost())).toEqual([]);
   const { memberId, clusterId } = lost().members.get(LEFT)?.status ?? {};
@@ -75,9 +77,9 @@ test.each(['unreachable', 'back with empty disks'])(
       }
     }
     const { status } = plan(observed, NOW);
-    const condition = status.conditions.find(({ type }) => type === 'QuorumHealthy');
-    expect(condition).toMatchObject({ status: 'False', reason: 'MajorityLost' });
-    expect(condition?.message).toContain(`${ANNOTATION}=0001/${LEFT}:1234@1`);
+    const quorum = condition(status, 'QuorumHealthy');
+    expect(quorum).toMatchObject({ status: 'False', reason: 'MajorityLost' });
+    expect(quorum?.message).toContain(`${ANNOTATION}=0001/${LEFT}:1234@1`);
   },
 );
 
@@ -89,8 +91,8 @@ test('a mismatched request is refused once with its reason, and the next suggest
   expect(status.commands).toEqual([{ name: 'unsafe-recover', token: '1', result, time: NOW }]);
   const after = plan({ ...wrong, previous: status }, NOW).status;
   expect(after.commands).toEqual(status.commands);
-  const condition = after.conditions.find(({ type }) => type === 'QuorumHealthy');
-  expect(condition?.message).toContain(`0001/${LEFT}:1234@2`);
+  const quorum = condition(after, 'QuorumHealthy');
+  expect(quorum?.message).toContain(`0001/${LEFT}:1234@2`);
   const healthy = plan(annotated(serving(), `0001/${LEFT}:1234@1`), NOW);
   expect(healthy.status.commands).toMatchObject([
     { result: 'Refused: shard 0001 has not lost its majority' },
@@ -111,4 +113,54 @@ test('a shard that recovers with only a log member has a valid status', () => {
   const { status } = plan(observed, NOW);
   const parsed = parseManifest('MemoryCluster', { ...observed.object, status });
   expect(parsed.ok && parsed.value.status?.acl?.appliedRevision).toBe(1);
+});
+
+test.each(['before it has a primary', 'after it has served'])(
+  'an adopted shard that loses its majority %s never takes the slots of a missing shard',
+  (when) => {
+    for (const numShards of [2, 3, 4]) {
+      const shards = shardNames(numShards);
+      for (const [shard, missing] of shards.flatMap((one) => shards.map((two) => [one, two]))) {
+        if (shard === missing) continue;
+        const cluster = new Cluster(numShards);
+        cluster.remake(numShards - 1, missing);
+        const survivor = `shop-${shard}-001`;
+        const loseMajority = (): void => {
+          if (cluster.observed.members.get(survivor)?.status?.formed !== true) return;
+          const { memberId = '' } = cluster.observed.members.get(survivor)?.status ?? {};
+          const voters = [memberId, 'lost-1', 'lost-2'];
+          const alone = { role: 'replica', leader: '', lease: false, quorum: false } as const;
+          for (const name of cluster.observed.members.keys()) {
+            if (!name.startsWith(`shop-${shard}-`)) continue;
+            const status = { ...alone, voters, lastIndex: 9, lastTerm: 1 };
+            cluster.observed = withMember(
+              cluster.observed,
+              changed(cluster.observed, name, status),
+            );
+          }
+        };
+        for (let round = 0; round < 12; round++) {
+          if (when.startsWith('before') || round > 8) loseMajority();
+          const { status } = cluster.reconcile();
+          expect(condition(status, 'SlotsAssigned')?.status).toBe('False');
+          expect(condition(status, 'Ready')?.status).toBe('False');
+        }
+        expect(cluster.events).not.toContain('ShardRemoved');
+        const own = equalSlotRanges(numShards)[shards.indexOf(shard)];
+        expect(recoveries(annotated(cluster.observed, `${shard}/${survivor}:9@1`))).toMatchObject([
+          { member: survivor, request: { slots: [own] } },
+        ]);
+      }
+    }
+  },
+);
+
+test('a shard of a complete cluster also recovers the slots that its survivor has missed', () => {
+  const { status: previous } = plan(serving(), NOW);
+  const shards = previous.shards.map((shard) => ({ ...shard, slots: ['0-99'] }));
+  const stale = withMember(lost(), changed(lost(), LEFT, { slots: ['0-99'] }));
+  const later = plan({ ...stale, previous: { ...previous, shards } }, NOW).status;
+  expect(recoveries(annotated({ ...stale, previous: later }, `0001/${LEFT}:1234@1`))).toMatchObject(
+    [{ request: { slots: [[0, 16383]] } }],
+  );
 });

@@ -14,6 +14,7 @@ import {
   RECOVER,
   refusalText,
 } from '#control/shards/commands.ts';
+import { wereSlotsAssigned } from '#control/status/conditions.ts';
 import {
   describeRemainder,
   planRecovery,
@@ -29,11 +30,13 @@ interface GivenRecovery {
 
 function givenRecoveries(view: ClusterView): readonly GivenRecovery[] {
   const isMeant = ({ name }: GivenCommand): boolean => name === RECOVER;
+  const { previous } = view.observed;
+  const past = { owners: previous?.shards ?? [], wasWhole: wereSlotsAssigned(previous) };
   return newCommands(view.observed)
     .filter(isMeant)
     .map(({ name, token, argument }) => ({
       command: { name, token },
-      plan: planRecovery(argument, view.shards, view.observed.previous?.shards ?? []),
+      plan: planRecovery(argument, view.shards, past),
     }));
 }
 

@@ -75,11 +75,14 @@ export class Cluster {
     }
   }
 
-  /** Deletes and recreates the cluster. Only its volumes and their data remain. */
-  remake(numShards: number): void {
+  /** Deletes and recreates the cluster. Only its volumes and their data remain, except those of the shard `lost`. */
+  remake(numShards: number, lost = ''): void {
     const { live, members } = this.observed;
-    this.#disks = members;
-    const claims = [...live].filter(([, { kind }]) => kind === 'PersistentVolumeClaim');
+    const isKept = (name: string): boolean => !name.startsWith(`shop-${lost}-`);
+    this.#disks = new Map([...members].filter(([name]) => isKept(name)));
+    const claims = [...live].filter(
+      ([, { kind, metadata }]) => kind === 'PersistentVolumeClaim' && isKept(metadata.name),
+    );
     this.#replace({ records: new Map(), retired: new Map(), live: new Map(claims) });
     this.#replace({ previous: undefined, isAdopted: false, members: new Map() });
     this.desiredShards(numShards, { storage: { adoptClusterId: CLUSTER_ID } });
