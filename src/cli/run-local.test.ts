@@ -217,6 +217,37 @@ test('a refused scale-in is never reported as applied, and --once exits with 1',
   expect(reverted.stdout).toContain('match the manifest');
 }, 240_000);
 
+test('a scale-in that would overfill one shard is refused until data is deleted', async () => {
+  const resources = { limits: { memory: '320Mi' } };
+  const withClient = async (use: (client: Cluster) => Promise<void>): Promise<void> => {
+    const run = local();
+    await run.until('Running until Ctrl-C');
+    const client = new Cluster([{ host: '127.0.0.1', port: basePort }]);
+    await use(client).finally(() => client.disconnect());
+    await run.stop();
+  };
+  // Each hash tag is in another shard, and fills half of it.
+  const keysOf = (tag: string) => Array.from({ length: 400 }, (_, i) => `{${tag}}${i}`);
+  const value = 'x'.repeat(60_000);
+  save(cluster('shop', { numShards: 3, resources }));
+  await withClient(async (client) => {
+    for (const key of ['a', 'b', 'c'].flatMap(keysOf)) await client.set(key, value);
+  });
+
+  save(cluster('shop', { numShards: 2, resources }));
+  const refused = local('--once');
+  expect(await refused.ended).toBe(1);
+  expect(refused.stderr).toMatch(/^shop does not match its manifest: .*cannot be divided evenly/);
+  expect(refused.stdout).not.toContain('match the manifest');
+  await withClient(async (client) => {
+    for (const tag of 'abc') expect(await client.exists(keysOf(tag))).toBe(400);
+    await client.del(keysOf('a').slice(200));
+  });
+  const accepted = local('--once');
+  expect(await accepted.ended).toBe(0);
+  expect(accepted.stdout).toContain('match the manifest');
+}, 240_000);
+
 test('with --once, every other value that the cluster refuses ends the command with exit code 1', async () => {
   save(cluster('shop'));
   expect(await local('--once').ended).toBe(0);

@@ -568,8 +568,9 @@ export class LocalCluster {
         onEvent?.({ type: 'gone', name, data });
       }
       const { missing, changing } = progress;
+      const refused = observed.refused || reconciler.refusedMigration;
       if (changing.length + observed.departed.length > 0) this.#isChanging = true;
-      else if (this.#isChanging && missing.length === 0 && observed.refused === '') {
+      else if (this.#isChanging && missing.length === 0 && refused === '') {
         this.#isChanging = false;
         onEvent?.({ type: 'settled' });
       }
@@ -578,7 +579,7 @@ export class LocalCluster {
         shards: observed.shards,
         planned: observed.memberList.shards,
         settings: this.#state?.now.settings ?? null,
-        refused: observed.refused,
+        refused,
         missing,
         changing: [...changing, ...observed.departed.map(({ name }) => `${name} was removed`)],
       };

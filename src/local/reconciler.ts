@@ -144,6 +144,11 @@ export class Reconciler {
     });
   }
 
+  /** The reason why the last step refused to empty shards, which only their measured slots reveal; '' for none. */
+  get refusedMigration(): string {
+    return this.#resharding.refused;
+  }
+
   /** Changes the definition. Do not call it between {@link observeCluster} and its {@link advance}. */
   follow(definition: ClusterDefinition): void {
     this.#options = { ...this.#options, definition };

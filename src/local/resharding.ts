@@ -30,6 +30,8 @@ export interface ReshardingOptions {
 }
 
 export class Resharding {
+  /** The reason why the last step refused to empty shards; '' if it did not. */
+  refused = '';
   readonly #options: ReshardingOptions;
   /** The last reported values. */
   #slotsToGo = 0;
@@ -61,7 +63,8 @@ export class Resharding {
     if (blocker !== '' && blocker !== this.#blocker)
       onEvent({ type: 'resharding-blocked', why: blocker });
     this.#blocker = blocker;
-    if (slotsToGo !== null && isNews(slotsToGo, this.#slotsToGo)) {
+    this.refused = plan.isRefused === true ? blocker : '';
+    if (slotsToGo !== null && plan.isRefused !== true && isNews(slotsToGo, this.#slotsToGo)) {
       this.#slotsToGo = slotsToGo;
       onEvent({ type: 'resharding', slotsToGo });
     }
@@ -83,7 +86,8 @@ export class Resharding {
       if (toDivide !== undefined) {
         const primaries = shards.flatMap(({ primary }) => primary?.name ?? []);
         const survey = await surveySlots(primaries.map(client));
-        if (survey !== null) state.change({ division: divide(toDivide, survey.bytes) });
+        if (survey !== null)
+          state.change({ division: divide(toDivide, survey.bytes, survey.memoryBytes) });
       }
     } catch (error) {
       if (!(error instanceof NodeClientError)) throw error;
@@ -91,7 +95,7 @@ export class Resharding {
     }
     const leaving = shards.filter((shard) => shard.leaving).map(({ name }) => name);
     if (leaving.length > 0) doing.push(`shard ${leaving.join(', ')} is being removed`);
-    return doing;
+    return plan.isRefused === true ? [] : doing;
   }
 
   /** The step is repeated until the archiver no longer needs the shard. */

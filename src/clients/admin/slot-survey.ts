@@ -5,6 +5,8 @@ import { NodeClientError } from './errors.ts';
 export interface SlotSurvey {
   /** Bytes for each slot; null if a member's version cannot report them. */
   readonly bytes: Float64Array | null;
+  /** The memory usage of all keys at the end of the scans, which the members cache for ten minutes. */
+  readonly memoryBytes: number;
   /** How much the sum of the slots differs from the reported memory usage of all keys, in percent. */
   readonly errorPercentage: number;
 }
@@ -14,7 +16,7 @@ export async function surveySlots(
   primaries: readonly Pick<NodeClient, 'slotSizes'>[],
 ): Promise<SlotSurvey | null> {
   const answers = await Promise.all(primaries.map((primary) => sizesOf(primary)));
-  if (answers.includes('unknown')) return { bytes: null, errorPercentage: 0 };
+  if (answers.includes('unknown')) return { bytes: null, memoryBytes: 0, errorPercentage: 0 };
   let bytes: Float64Array | null = null;
   let sum = 0;
   let taken = 0;
@@ -28,7 +30,7 @@ export async function surveySlots(
     }
   }
   const errorPercentage = taken === 0 ? 0 : Math.round((Math.abs(sum - taken) / taken) * 100);
-  return { bytes, errorPercentage };
+  return { bytes, memoryBytes: taken, errorPercentage };
 }
 
 async function sizesOf(primary: Pick<NodeClient, 'slotSizes'>) {

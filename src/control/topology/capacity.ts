@@ -18,6 +18,8 @@ export type Fill = Pick<
 >;
 
 const MAX_FILLED = 0.8;
+/** The limit for one shard. It exceeds the average by about the tolerance of a slot assignment. */
+const MAX_FILLED_ALONE = 0.9;
 /** More shards are recommended above this usage. Fewer are recommended only if they would be at most half full. */
 const FULL = 0.7;
 const HALF_FULL = 0.5;
@@ -31,6 +33,17 @@ export function whyTooFew(primaries: readonly Fill[], count: number): string {
   const less = primaries.some((one) => reservationOf(one) > 0) ? ' less change captures' : '';
   const ofEach = `${MAX_FILLED * 100} % of maxmemory${less}, ${mib(least)} each`;
   return `the data takes ${mib(used)}, and ${count} shards have room for ${mib(capacity)} (${ofEach})`;
+}
+
+/** Returns why a shard cannot grow to `largestBytes` although the data fits on average, or '' if it can. */
+export function whyTooUneven(primaries: readonly Fill[], largestBytes: number): string {
+  const { least } = sumOf(primaries);
+  const capacity = Math.floor(least * MAX_FILLED_ALONE);
+  if (least === 0 || largestBytes <= capacity) return '';
+  return (
+    `the slots cannot be divided evenly: one shard would get ${mib(largestBytes)} of data, and has room for ` +
+    `${mib(capacity)} (${MAX_FILLED_ALONE * 100} % of ${mib(least)}); add memory, delete data or raise numShards`
+  );
 }
 
 function whyTooFewForIneligible(primaries: readonly Fill[], count: number): string {

@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest';
+import { Prng } from '#base/prng.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import type { MemberStatus, MigrationStatus } from '#protocol/admin/wire.ts';
 import { type MigratingShard, ownersOf, planResharding, unownedSlots } from './resharding.ts';
+import { divide } from './slot-assignment.ts';
+import { equalSlotRanges } from './slots.ts';
 
 const STILL: MigrationStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };
 
@@ -102,4 +107,46 @@ test('during a pause, migration goals are cleared and no shard is removed', () =
     empty: [],
     blocker: 'a backup is made',
   });
+});
+
+test(`a scale-in never grows a shard beyond 90% of maxmemory, however uneven the slots are (SEED=${SEED})`, () => {
+  const prng = new Prng(SEED);
+  const maxmemoryBytes = 1000 * 2 ** 20;
+  const outcomes = new Set<string>();
+  for (let round = 0; round < 60; round++) {
+    const ranges = equalSlotRanges(3 + prng.below(4));
+    // Each shard has one large hash tag. All data fits into one shard less on average.
+    const bytes = new Float64Array(SLOT_COUNT);
+    const most = (0.8 * maxmemoryBytes * (ranges.length - 1)) / ranges.length;
+    // The ranges of percentages include clusters that never fit and clusters that always do.
+    const least = 40 + 10 * (round % 6);
+    const spread = round % 12 === 0 ? 10 : 100 - least;
+    for (const [first] of ranges)
+      bytes[first] = Math.floor((most * (least + prng.below(spread + 1))) / 100);
+    const total = bytes.reduce((sum, size) => sum + size, 0);
+    const cluster = (limitBytes: number, share = 1): MigratingShard[] =>
+      ranges.map((range, at) => {
+        const one = shard(String(at), [range.join('-')], {}, { leaving: at === ranges.length - 1 });
+        const sizes = { memoryBytes: bytes[range[0]] * share, maxmemoryBytes: limitBytes };
+        Object.assign(one.primary?.status ?? {}, sizes);
+        return one;
+      });
+    const { toDivide = [] } = planResharding(cluster(maxmemoryBytes), 1);
+    const division = divide(toDivide, bytes, total);
+    const loads = Object.values(division.slots).map((slots) =>
+      slots.reduce(
+        (sum, [first, last]) => bytes.subarray(first, last + 1).reduce((a, b) => a + b, sum),
+        0,
+      ),
+    );
+    const fits = Math.max(...loads) <= 0.9 * maxmemoryBytes;
+    outcomes.add(String(fits));
+    const { goals, isRefused = false } = planResharding(cluster(maxmemoryBytes), 1, '', division);
+    expect({ migrates: goals.size > 0, isRefused }).toEqual({ migrates: fits, isRefused: !fits });
+    expect(planResharding(cluster(2 * maxmemoryBytes), 1, '', division).goals.size).not.toBe(0);
+    // After a deletion, the slots are measured again instead of staying refused.
+    const smaller = planResharding(cluster(maxmemoryBytes, 0.5), 1, '', division);
+    expect([smaller.toDivide === undefined, smaller.isRefused]).toEqual([fits, undefined]);
+  }
+  expect(outcomes.size).toBe(2);
 });

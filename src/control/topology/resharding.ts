@@ -6,6 +6,7 @@
 import type { MigrationStatus } from '#protocol/admin/wire.ts';
 import { parseSlotRange, SLOT_COUNT } from '#base/slot.ts';
 import { balance, countSlots, type SlotTransfer, type Owner, slotsToMigrate } from './balance.ts';
+import { whyTooUneven } from './capacity.ts';
 import type { SeenMember, ShardView } from './shard.ts';
 import { type SlotAssignment, transfersTowards, isFor } from './slot-assignment.ts';
 import type { SlotRange } from './slots.ts';
@@ -26,6 +27,8 @@ export interface Resharding {
    * and pass it in before any slot migrates.
    */
   readonly toDivide?: readonly Owner[];
+  /** Set if no slots migrate because a remaining shard would be too full. `blocker` has the sizes. */
+  readonly isRefused?: true;
 }
 
 const SETTLED: Resharding = { goals: new Map(), slotsToGo: 0, empty: [], blocker: '' };
@@ -173,9 +176,11 @@ export function planResharding(
   if (fixed !== '' || !shards.every((shard) => isReady(shard, revision))) {
     return { ...SETTLED, slotsToGo, blocker: fixed };
   }
-  if (!isDecided && slotsToGo > 0 && (division !== null || hasMuch(shards))) {
-    return { ...SETTLED, goals: new Map(clearedGoals), slotsToGo, toDivide: owners };
-  }
+  const held = { ...SETTLED, goals: new Map(clearedGoals), slotsToGo };
+  if (!isDecided && slotsToGo > 0 && (division !== null || totalBytes(shards) > LITTLE_BYTES))
+    return { ...held, toDivide: owners };
+  const refusal = isLeaving && slotsToGo > 0 ? refusalOf(shards, owners, division) : null;
+  if (refusal !== null) return { ...held, ...refusal };
   // An empty goal cancels an earlier one that is now obsolete.
   const goals = new Map<string, readonly SlotTransfer[]>([...clearedGoals, ...transfers]);
   const empty = shards.filter((shard) => shard.leaving && isEmpty(shard)).map(({ name }) => name);
@@ -190,8 +195,25 @@ export function planResharding(
 /** Up to this much data, equal slot counts are as good as any other assignment. */
 const LITTLE_BYTES = 16 * 2 ** 20;
 
-function hasMuch(shards: readonly MigratingShard[]): boolean {
-  return shards.reduce((sum, { primary }) => sum + bytesOf(primary), 0) > LITTLE_BYTES;
+/** An assignment that does not fit is computed again once the data size has changed by this share. */
+const OUTDATED_SHARE = 0.02;
+
+/** Returns null if the remaining shards can hold their slots. A target shard accepts keys even if it is full. */
+function refusalOf(
+  shards: readonly MigratingShard[],
+  owners: readonly Owner[],
+  division: SlotAssignment | null,
+): Pick<Resharding, 'blocker' | 'toDivide' | 'isRefused'> | null {
+  const { largestBytes = 0, memoryBytes = 0 } = division?.sizes ?? {};
+  const primaries = shards.flatMap(({ primary }) => primary?.status ?? []);
+  const blocker = largestBytes === 0 ? '' : whyTooUneven(primaries, largestBytes);
+  if (blocker === '') return null;
+  const isOutdated = Math.abs(totalBytes(shards) - memoryBytes) > memoryBytes * OUTDATED_SHARE;
+  return isOutdated ? { blocker, toDivide: owners } : { blocker, isRefused: true };
+}
+
+function totalBytes(shards: readonly MigratingShard[]): number {
+  return shards.reduce((sum, { primary }) => sum + bytesOf(primary), 0);
 }
 
 function bytesOf(primary: MigratingShard['primary']): number {

@@ -53,7 +53,10 @@ test('slots of about the same size are assigned by count', () => {
     s2: [[5462, 10_922]],
     s3: [[10_923, 16_383]],
   });
-  expect(divide([...formed(1), empty('s2'), empty('s3')], null)).toEqual(division);
+  expect(divide([...formed(1), empty('s2'), empty('s3')], null)).toEqual({
+    ...division,
+    sizes: undefined,
+  });
 });
 
 test('a slot with a quarter of the data stays, and other slots migrate instead', () => {

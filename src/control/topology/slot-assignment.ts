@@ -23,6 +23,13 @@ export interface SlotAssignment {
   readonly slots: Readonly<Record<string, readonly SlotRange[]>>;
   /** All shards that existed when the assignment was computed, including leaving ones. */
   readonly known: readonly string[];
+  /** Absent if the slot sizes were unknown, or if an older version stored the assignment. */
+  readonly sizes?: {
+    /** The resulting size of the largest shard that grows. */
+    readonly largestBytes: number;
+    /** The memory usage of all shards when their slots were measured. */
+    readonly memoryBytes: number;
+  };
 }
 
 /** A shard may have up to this multiple of its share. */
@@ -32,8 +39,15 @@ const EMPTY_SHARE = 0.1;
 /** A slot is assigned individually if it exceeds both this fraction of a shard's share and two average slots. */
 const LARGE_SHARE = 0.02;
 
-/** @param bytes the memory usage of each slot; null if it is unknown. */
-export function divide(shards: readonly Owner[], bytes: ArrayLike<number> | null): SlotAssignment {
+/**
+ * @param bytes the memory usage of each slot; null if it is unknown.
+ * @param memoryBytes the memory usage that the shards reported together with `bytes`.
+ */
+export function divide(
+  shards: readonly Owner[],
+  bytes: ArrayLike<number> | null,
+  memoryBytes = 0,
+): SlotAssignment {
   const owner = ownerTable(shards);
   const byCount = balanced(shards, owner);
   const next = bytes === null ? byCount : byBytes(shards, owner, byCount, bytes);
@@ -45,7 +59,11 @@ export function divide(shards: readonly Owner[], bytes: ArrayLike<number> | null
     if (next[first] !== NO_OWNER) slots.get(shards[next[first]].name)?.push([first, end - 1]);
     first = end;
   }
-  return { slots: Object.fromEntries(slots), known: shards.map(({ name }) => name) };
+  const assignment = { slots: Object.fromEntries(slots), known: shards.map(({ name }) => name) };
+  if (bytes === null) return assignment;
+  const [now, later] = [owner, next].map((table) => loadsOf(shards, table, (slot) => bytes[slot]));
+  const largestBytes = Math.max(0, ...later.filter((load, at) => load > now[at]));
+  return { ...assignment, sizes: { largestBytes, memoryBytes } };
 }
 
 /** True if the assignment was computed for these shards. Leaving shards without slots are ignored. */

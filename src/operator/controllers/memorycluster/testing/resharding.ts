@@ -186,7 +186,8 @@ export class Cluster {
           operatorNamespace: '',
           userId: 1000,
         };
-        this.#write(assignmentConfigMap(context, divide(action.shards, this.slotBytes)));
+        const total = this.slotBytes.reduce((sum, size) => sum + size, 0);
+        this.#write(assignmentConfigMap(context, divide(action.shards, this.slotBytes, total)));
         return;
       }
       case 'mark-retired': {
