@@ -71,6 +71,15 @@ test('an object with another owner is never written and causes NameTaken', async
   expect(writes()).toEqual([]);
 });
 
+test('an orphaned object never gets its deleted owner back, even if the cache still shows that owner', async () => {
+  const ours = ownedBy('owner-1');
+  const { object: cached } = await applier.apply(desired('1'), undefined, ours);
+  const { ownerReferences: _, ...metadata } = cached.metadata;
+  server.put(COLLECTION, { ...cached, metadata });
+  await expect(applier.apply(desired('2'), cached, ours)).rejects.toThrow('adopts no objects');
+  expect(writes()).toEqual(['PATCH']);
+});
+
 test('a status is written only if it differs, conditional on the resourceVersion that was read', async () => {
   const stored = server.put('/apis/holdfast.dev/v1alpha1/namespaces/app/memoryclusters', {
     apiVersion: 'holdfast.dev/v1alpha1',

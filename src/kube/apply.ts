@@ -90,7 +90,10 @@ export class Applier {
       this.#log.debug({ kind: desired.kind, namespace, name, reason }, 'applying a change');
       if (reason === 'managedFields') await this.#takeOverFields(desired.kind, namespace, name);
     }
-    if (present !== undefined && controllerOf(present)?.uid !== owner?.uid)
+    // A cached object can still show an owner that `--cascade=orphan` has removed.
+    const current =
+      live && owner ? await this.#client.find(desired.kind, namespace, name) : present;
+    if (current !== undefined && controllerOf(current)?.uid !== owner?.uid)
       await this.#checkOwner(desired);
     const uid = present?.metadata.uid;
     const body: KubeObject =
