@@ -60,7 +60,7 @@ const DATA_LOST = [
 ] as const;
 const FOREIGN_VOLUME = [
   'The volumes contain the data of a deleted or different cluster.',
-  'Set `storage.adoptClusterId` to the ID in the message to use that data, or delete the claims to start empty.',
+  'Set `storage.adoptClusterId` to the ID in the message to use that data, or delete the claims to start empty. If the message reports that one shard has no data, keep the claims and follow the message.',
 ] as const;
 const NOT_ACCEPTED = [
   'The spec has a rejected field. A new cluster is not created, and a running one keeps the previous value.',
@@ -220,7 +220,7 @@ export const CLUSTER_CONDITIONS = {
       ],
       Unassigned: [
         'Some slots belong to no shard, because the disks of their shard were lost or were not adopted.',
-        'Set `numShards` to one more than the current number. The new shard takes these slots and starts empty. The old volumes cannot be used afterwards.',
+        'Set `numShards` to one more than the number of shards in the status, and remove `storage.adoptClusterId`. The new shard takes these slots and starts empty. The old volumes cannot be used afterwards.',
       ],
       ForeignVolume: FOREIGN_VOLUME,
       IdentityConflict: [
