@@ -217,6 +217,10 @@ test('a refused scale-in is never reported as applied, and --once exits with 1',
   expect(reverted.stdout).toContain('match the manifest');
 }, 240_000);
 
+const LARGE_VALUE = 'x'.repeat(60_000);
+/** With large values, these keys fill half of a shard of 320Mi. */
+const keysOf = (tag: string) => Array.from({ length: 400 }, (_, i) => `{${tag}}${i}`);
+
 test('a scale-in that would overfill one shard is refused until data is deleted', async () => {
   const resources = { limits: { memory: '320Mi' } };
   const withClient = async (use: (client: Cluster) => Promise<void>): Promise<void> => {
@@ -226,12 +230,10 @@ test('a scale-in that would overfill one shard is refused until data is deleted'
     await use(client).finally(() => client.disconnect());
     await run.stop();
   };
-  // Each hash tag is in another shard, and fills half of it.
-  const keysOf = (tag: string) => Array.from({ length: 400 }, (_, i) => `{${tag}}${i}`);
-  const value = 'x'.repeat(60_000);
+  // Each hash tag is in another shard.
   save(cluster('shop', { numShards: 3, resources }));
   await withClient(async (client) => {
-    for (const key of ['a', 'b', 'c'].flatMap(keysOf)) await client.set(key, value);
+    for (const key of ['a', 'b', 'c'].flatMap(keysOf)) await client.set(key, LARGE_VALUE);
   });
 
   save(cluster('shop', { numShards: 2, resources }));
@@ -246,6 +248,34 @@ test('a scale-in that would overfill one shard is refused until data is deleted'
   const accepted = local('--once');
   expect(await accepted.ended).toBe(0);
   expect(accepted.stdout).toContain('match the manifest');
+}, 240_000);
+
+test('a scale-in right after a scale-out is checked against the current data', async () => {
+  const spec = {
+    resources: { limits: { memory: '320Mi' } },
+    parameters: { 'maxmemory-policy': 'allkeys-lru' },
+  };
+  save(cluster('shop', { ...spec, numShards: 2 }));
+  const run = local();
+  await run.until('Running until Ctrl-C');
+  const client = new Cluster([{ host: '127.0.0.1', port: basePort }]);
+  onTestFinished(() => client.disconnect());
+  for (let i = 0; i < 400; i++) await client.set(`even${i}`, LARGE_VALUE);
+  save(cluster('shop', { ...spec, numShards: 3 }));
+  await run.until('match the manifest');
+  for (let i = 0; i < 400; i++) await client.del(`even${i}`);
+
+  // These hash tags are in different shards after the scale-out.
+  const ranges = await client.cluster('SLOTS');
+  const tags = new Map<unknown, string>();
+  for (let i = 0; tags.size < 3; i++) {
+    const slot = await client.cluster('KEYSLOT', String(i));
+    tags.set(ranges.find(([first, last]) => first <= slot && slot <= last)?.[2][1], String(i));
+  }
+  for (const key of [...tags.values()].flatMap(keysOf)) await client.set(key, LARGE_VALUE);
+  save(cluster('shop', { ...spec, numShards: 2 }));
+  await run.until('cannot be divided evenly');
+  for (const tag of tags.values()) expect(await client.exists(keysOf(tag))).toBe(400);
 }, 240_000);
 
 test('with --once, every other value that the cluster refuses ends the command with exit code 1', async () => {

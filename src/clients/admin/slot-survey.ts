@@ -5,7 +5,7 @@ import { NodeClientError } from './errors.ts';
 export interface SlotSurvey {
   /** Bytes for each slot; null if a member's version cannot report them. */
   readonly bytes: Float64Array | null;
-  /** The memory usage of all keys at the end of the scans, which the members cache for ten minutes. */
+  /** The memory usage of all keys at the end of the scans, which the members cache for up to ten minutes. */
   readonly memoryBytes: number;
   /** How much the sum of the slots differs from the reported memory usage of all keys, in percent. */
   readonly errorPercentage: number;

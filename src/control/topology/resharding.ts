@@ -198,7 +198,7 @@ const LITTLE_BYTES = 16 * 2 ** 20;
 /** An assignment that does not fit is computed again once the data size has changed by this share. */
 const OUTDATED_SHARE = 0.02;
 
-/** Returns null if the remaining shards can hold their slots. A target shard accepts keys even if it is full. */
+/** Returns null if the remaining shards can hold their slots. A target shard accepts a whole slot until it is full. */
 function refusalOf(
   shards: readonly MigratingShard[],
   owners: readonly Owner[],

@@ -325,7 +325,7 @@ export class MemberAdmin implements AdminHandler {
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
     if (member.state !== 'primary') return Promise.resolve(notPrimary(member));
     this.#survey ??= new SlotSurvey(member.keyspace, () => this.#node.monotonicMs());
-    return Promise.resolve({ ok: this.#survey.ask() });
+    return Promise.resolve({ ok: this.#survey.ask(JSON.stringify(member.ownership.ranges)) });
   }
 
   async retire(): Promise<Answer<Record<string, never>>> {

@@ -4,7 +4,7 @@ import { slotOfKey } from '#base/slot.ts';
 import { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { SlotSurvey } from './slot-survey.ts';
 
-test('polling returns the slot sizes, which are cached and measured again after ten minutes', async () => {
+test('polling returns the slot sizes, which are measured again after ten minutes, a migration or growth', async () => {
   const keyspace = new Keyspace({ hashSeed: [1, 2] });
   const set = (key: string): void => {
     const value = new Uint8Array(1000);
@@ -13,10 +13,11 @@ test('polling returns the slot sizes, which are cached and measured again after 
   };
   for (let i = 0; i < 5000; i++) set(`{one}:${i}`);
   let laterMs = 0;
+  let slots = '0-16383';
   const survey = new SlotSurvey(keyspace, () => performance.now() + laterMs);
   const known = async () => {
     for (;;) {
-      const answer = survey.ask();
+      const answer = survey.ask(slots);
       if ('bytes' in answer) return answer;
       await new Promise((resolve) => setTimeout(resolve, 1));
     }
@@ -24,8 +25,16 @@ test('polling returns the slot sizes, which are cached and measured again after 
   const { bytes, memoryBytes } = await known();
   const slot = slotOfKey(fromLatin1('{one}'), 0, 5);
   expect(Math.abs(bytes[slot] / memoryBytes - 1)).toBeLessThan(0.1);
-  for (let i = 5000; i < 10_000; i++) set(`{one}:${i}`);
-  expect((await known()).bytes[slot]).toBe(bytes[slot]);
-  laterMs = 600_000;
-  expect((await known()).bytes[slot]).toBeGreaterThan(bytes[slot] * 1.9);
+  let [count, size] = [5000, bytes[slot]];
+  const grow = (keys: number): void => {
+    for (const end = count + keys; count < end; count++) set(`{one}:${count}`);
+  };
+  for (const outdate of [() => (laterMs += 600_000), () => (slots = '0-9999'), () => grow(1000)]) {
+    grow(200);
+    expect((await known()).bytes[slot]).toBe(size);
+    outdate();
+    const { bytes: measured } = await known();
+    expect(measured[slot]).toBeGreaterThan(size * 1.02);
+    size = measured[slot];
+  }
 });

@@ -1,7 +1,8 @@
 /**
  * Measures the memory that each slot uses, for a caller that polls until the result is ready. It scans all keys in
- * short steps with pauses in between, so that commands are not delayed. The result is cached for ten minutes; the next
- * poll after that starts a new scan.
+ * short steps with pauses in between, so that commands are not delayed. The result is cached for ten minutes, so that
+ * the caller can wait for slower shards. A poll starts a new scan earlier if slots have migrated or the data has grown,
+ * because a scale-in relies on the sizes.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Member } from '#node/shard/member.ts';
@@ -12,6 +13,8 @@ import type { SlotSizesProgress } from './handler.ts';
 const KEYS_IN_A_STEP = 2000;
 const REST = 4;
 const FRESH_MS = 600_000;
+/** Only growth outdates a result, so that a size that rises and falls cannot prevent every result. */
+const MAX_GROWTH = 1.1;
 
 type Measured = Pick<Member['keyspace'], 'measureSlots' | 'memoryBytes'>;
 
@@ -19,28 +22,35 @@ export class SlotSurvey {
   readonly #keyspace: Measured;
   readonly #monotonicMs: () => number;
   #running: ReturnType<Measured['measureSlots']> | null = null;
-  #result: (SlotSizes & { readonly atMs: number }) | null = null;
+  #result: (SlotSizes & { readonly atMs: number; readonly slots: string }) | null = null;
 
   constructor(keyspace: Measured, monotonicMs: () => number) {
     this.#keyspace = keyspace;
     this.#monotonicMs = monotonicMs;
   }
 
-  /** Returns the cached sizes, or the progress of the scan. Starts a scan if needed. */
-  ask(): SlotSizes | SlotSizesProgress {
+  /**
+   * Returns the cached sizes, or the progress of the scan. Starts a scan if needed.
+   * @param slots a text that changes whenever the shard gains or loses slots.
+   */
+  ask(slots: string): SlotSizes | SlotSizesProgress {
     const known = this.#result;
-    if (known !== null && this.#monotonicMs() - known.atMs < FRESH_MS) {
+    if (
+      known?.slots === slots &&
+      this.#monotonicMs() - known.atMs < FRESH_MS &&
+      this.#keyspace.memoryBytes <= known.memoryBytes * MAX_GROWTH
+    ) {
       const { bytes, memoryBytes } = known;
       return { bytes, memoryBytes };
     }
     if (this.#running === null) {
       this.#running = this.#keyspace.measureSlots();
-      void this.#run(this.#running);
+      void this.#run(this.#running, slots);
     }
     return { measuredPercentage: this.#running.measuredPercentage };
   }
 
-  async #run(sizes: ReturnType<Measured['measureSlots']>): Promise<void> {
+  async #run(sizes: ReturnType<Measured['measureSlots']>, slots: string): Promise<void> {
     for (;;) {
       const startMs = this.#monotonicMs();
       if (sizes.step(KEYS_IN_A_STEP)) break;
@@ -48,7 +58,7 @@ export class SlotSurvey {
       await pause(restMs, undefined, { ref: false });
     }
     const { memoryBytes } = this.#keyspace;
-    this.#result = { bytes: [...sizes.bytes], memoryBytes, atMs: this.#monotonicMs() };
+    this.#result = { bytes: [...sizes.bytes], memoryBytes, atMs: this.#monotonicMs(), slots };
     this.#running = null;
   }
 }
