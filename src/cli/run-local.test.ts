@@ -214,7 +214,7 @@ test('a refused scale-in is never reported as applied, and --once exits with 1',
   save(cluster('shop', { numShards: 2, resources }));
   const reverted = local('--once');
   expect(await reverted.ended).toBe(0);
-  expect(reverted.stdout).toContain('match the manifest');
+  expect(reverted.stdout).toContain('shop-0001-002 was removed');
 }, 240_000);
 
 const LARGE_VALUE = 'x'.repeat(60_000);
@@ -247,7 +247,7 @@ test('a scale-in that would overfill one shard is refused until data is deleted'
   });
   const accepted = local('--once');
   expect(await accepted.ended).toBe(0);
-  expect(accepted.stdout).toContain('match the manifest');
+  expect(accepted.stdout).toContain('shop-0003-001 was removed');
 }, 240_000);
 
 test('a scale-in right after a scale-out is checked against the current data', async () => {
