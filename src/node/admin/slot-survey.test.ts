@@ -35,6 +35,7 @@ test('polling returns the slot sizes, which are measured again after ten minutes
     outdate();
     const { bytes: measured } = await known();
     expect(measured[slot]).toBeGreaterThan(size * 1.02);
+    expect(measured[slot]).toBeGreaterThan(bytes[slot] * (count / 5000) * 0.95);
     size = measured[slot];
   }
 });
