@@ -86,8 +86,7 @@ export class Resharding {
       if (toDivide !== undefined) {
         const primaries = shards.flatMap(({ primary }) => primary?.name ?? []);
         const survey = await surveySlots(primaries.map(client));
-        if (survey !== null)
-          state.change({ division: divide(toDivide, survey.bytes, survey.memoryBytes) });
+        if (survey !== null) state.change({ division: divide(toDivide, survey) });
       }
     } catch (error) {
       if (!(error instanceof NodeClientError)) throw error;

@@ -32,6 +32,14 @@ export interface SlotAssignment {
   };
 }
 
+/** The slot sizes that the primaries measured. */
+export interface Measurement {
+  /** The memory usage of each slot; null if it is unknown. */
+  readonly bytes: ArrayLike<number> | null;
+  /** The memory usage that the shards reported together with `bytes`. */
+  readonly memoryBytes: number;
+}
+
 /** A shard may have up to this multiple of its share. */
 const TOLERANCE = 1.1;
 /** Each slot's weight includes this fraction of the average slot size, so that empty slots are spread too. */
@@ -39,14 +47,9 @@ const EMPTY_SHARE = 0.1;
 /** A slot is assigned individually if it exceeds both this fraction of a shard's share and two average slots. */
 const LARGE_SHARE = 0.02;
 
-/**
- * @param bytes the memory usage of each slot; null if it is unknown.
- * @param memoryBytes the memory usage that the shards reported together with `bytes`.
- */
 export function divide(
   shards: readonly Owner[],
-  bytes: ArrayLike<number> | null,
-  memoryBytes = 0,
+  { bytes, memoryBytes }: Measurement,
 ): SlotAssignment {
   const owner = ownerTable(shards);
   const byCount = balanced(shards, owner);

@@ -186,8 +186,9 @@ export class Cluster {
           operatorNamespace: '',
           userId: 1000,
         };
-        const total = this.slotBytes.reduce((sum, size) => sum + size, 0);
-        this.#write(assignmentConfigMap(context, divide(action.shards, this.slotBytes, total)));
+        const bytes = this.slotBytes;
+        const memoryBytes = bytes.reduce((sum, size) => sum + size, 0);
+        this.#write(assignmentConfigMap(context, divide(action.shards, { bytes, memoryBytes })));
         return;
       }
       case 'mark-retired': {
