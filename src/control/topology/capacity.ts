@@ -46,9 +46,20 @@ export function whyTooUneven(primaries: readonly Fill[], largestBytes: number): 
   );
 }
 
+/** With data tiering, returns why a shard cannot hold this much data that cannot spill, or '' if it can. */
+export function whyTooUnevenForIneligible(primaries: readonly Fill[], bytes: number): string {
+  const least = residentLimitOf(primaries);
+  const capacity = Math.floor(least * MAX_FILLED_ALONE);
+  if (least === 0 || bytes <= capacity) return '';
+  return (
+    `one shard could get up to ${mib(bytes)} of data that cannot spill, and has memory for ${mib(capacity)} ` +
+    `(${MAX_FILLED_ALONE * 100} % of the resident limit, ${mib(least)}); add memory, delete data or raise numShards`
+  );
+}
+
 function whyTooFewForIneligible(primaries: readonly Fill[], count: number): string {
   const used = primaries.reduce((sum, { ineligibleBytes = 0 }) => sum + ineligibleBytes, 0);
-  const least = Math.min(...primaries.map(({ maxResidentBytes = 0 }) => maxResidentBytes));
+  const least = residentLimitOf(primaries);
   const capacity = Math.floor(least * count * MAX_FILLED);
   if (least === 0 || used <= capacity) return '';
   const ofEach = `${MAX_FILLED * 100} % of the resident limit, ${mib(least)} each`;
@@ -128,11 +139,25 @@ export function isNearlyFull(primary: Fill): boolean {
 function shardsFilled(primaries: readonly Fill[], share: number): number {
   const { used, least } = sumOf(primaries);
   const ineligible = primaries.reduce((sum, one) => sum + (one.measuredIneligibleBytes ?? 0), 0);
-  const resident = Math.min(...primaries.map(({ maxResidentBytes = 0 }) => maxResidentBytes));
+  const resident = residentLimitOf(primaries);
   return Math.max(
     least === 0 ? 0 : used / (least * share),
     resident === 0 ? 0 : ineligible / (resident * share),
   );
+}
+
+/** Returns the size of the keys of all shards. */
+export function totalBytes(primaries: readonly Fill[]): number {
+  return primaries.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
+}
+
+/** Returns how much data of any kind fits on the smallest shard; 0 if its memory is unlimited. */
+export function usableBytes(primaries: readonly Fill[]): number {
+  return residentLimitOf(primaries) || sumOf(primaries).least;
+}
+
+function residentLimitOf(primaries: readonly Fill[]): number {
+  return Math.min(...primaries.map(({ maxResidentBytes = 0 }) => maxResidentBytes));
 }
 
 /** Each shard reserves memory for change captures, so that memory is not divided among the shards. */

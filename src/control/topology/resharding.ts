@@ -6,7 +6,8 @@
 import type { MigrationStatus } from '#protocol/admin/wire.ts';
 import { parseSlotRange, SLOT_COUNT } from '#base/slot.ts';
 import { balance, countSlots, type SlotTransfer, type Owner, slotsToMigrate } from './balance.ts';
-import { whyTooUneven } from './capacity.ts';
+import { totalBytes } from './capacity.ts';
+import { checkScaleIn } from './scale-in.ts';
 import type { SeenMember, ShardView } from './shard.ts';
 import { type SlotAssignment, transfersTowards, isFor } from './slot-assignment.ts';
 import type { SlotRange } from './slots.ts';
@@ -177,10 +178,17 @@ export function planResharding(
     return { ...SETTLED, slotsToGo, blocker: fixed };
   }
   const held = { ...SETTLED, goals: new Map(clearedGoals), slotsToGo };
-  if (!isDecided && slotsToGo > 0 && (division !== null || totalBytes(shards) > LITTLE_BYTES))
-    return { ...held, toDivide: owners };
-  const refusal = isLeaving && slotsToGo > 0 ? refusalOf(shards, owners, division) : null;
-  if (refusal !== null) return { ...held, ...refusal };
+  const primaries = new Map(
+    shards.flatMap(({ name, primary }) => (primary ? [[name, primary.status] as const] : [])),
+  );
+  const isWeighed = division !== null || totalBytes([...primaries.values()]) > LITTLE_BYTES;
+  if (!isDecided && isWeighed && slotsToGo > 0) return { ...held, toDivide: owners };
+  if (isLeaving && slotsToGo > 0 && division?.sizes !== undefined) {
+    const isRunning = clearedGoals.length > 0;
+    const { blocker, isOutdated } = checkScaleIn(primaries, transfers, division.sizes, isRunning);
+    if (isOutdated) return { ...held, blocker, toDivide: owners };
+    if (blocker !== '') return { ...held, blocker, isRefused: true };
+  }
   // An empty goal cancels an earlier one that is now obsolete.
   const goals = new Map<string, readonly SlotTransfer[]>([...clearedGoals, ...transfers]);
   const empty = shards.filter((shard) => shard.leaving && isEmpty(shard)).map(({ name }) => name);
@@ -194,31 +202,6 @@ export function planResharding(
 
 /** Up to this much data, equal slot counts are as good as any other assignment. */
 const LITTLE_BYTES = 16 * 2 ** 20;
-
-/** An assignment that does not fit is computed again once the data size has changed by this share. */
-const OUTDATED_SHARE = 0.02;
-
-/** Returns null if the remaining shards can hold their slots. A target shard accepts a whole slot until it is full. */
-function refusalOf(
-  shards: readonly MigratingShard[],
-  owners: readonly Owner[],
-  division: SlotAssignment | null,
-): Pick<Resharding, 'blocker' | 'toDivide' | 'isRefused'> | null {
-  const { largestBytes = 0, memoryBytes = 0 } = division?.sizes ?? {};
-  const primaries = shards.flatMap(({ primary }) => primary?.status ?? []);
-  const blocker = largestBytes === 0 ? '' : whyTooUneven(primaries, largestBytes);
-  if (blocker === '') return null;
-  const isOutdated = Math.abs(totalBytes(shards) - memoryBytes) > memoryBytes * OUTDATED_SHARE;
-  return isOutdated ? { blocker, toDivide: owners } : { blocker, isRefused: true };
-}
-
-function totalBytes(shards: readonly MigratingShard[]): number {
-  return shards.reduce((sum, { primary }) => sum + bytesOf(primary), 0);
-}
-
-function bytesOf(primary: MigratingShard['primary']): number {
-  return primary?.status.memoryBytes ?? 0;
-}
 
 /** A failed migration is reported for this long. */
 const REPORT_FAILURE_MS = 60_000;

@@ -24,12 +24,19 @@ export interface SlotAssignment {
   /** All shards that existed when the assignment was computed, including leaving ones. */
   readonly known: readonly string[];
   /** Absent if the slot sizes were unknown, or if an older version stored the assignment. */
-  readonly sizes?: {
-    /** The resulting size of the largest shard that grows. */
-    readonly largestBytes: number;
-    /** The memory usage of all shards when their slots were measured. */
-    readonly memoryBytes: number;
-  };
+  readonly sizes?: AssignedSizes;
+}
+
+/** The effect of an assignment, as of the measurement of the slots. */
+export interface AssignedSizes {
+  /** The resulting size of the largest shard that grows. */
+  readonly largestBytes: number;
+  /** The size of the slots that each shard receives, by shard name. */
+  readonly incomingBytes: Readonly<Record<string, number>>;
+  /** The memory usage of all shards. */
+  readonly memoryBytes: number;
+  /** The number of slots that change their owner. */
+  readonly slotsToGo: number;
 }
 
 /** The slot sizes that the primaries measured. */
@@ -66,7 +73,10 @@ export function divide(
   if (bytes === null) return assignment;
   const [now, later] = [owner, next].map((table) => loadsOf(shards, table, (slot) => bytes[slot]));
   const largestBytes = Math.max(0, ...later.filter((load, at) => load > now[at]));
-  return { ...assignment, sizes: { largestBytes, memoryBytes } };
+  const incoming = loadsOf(shards, next, (slot) => (next[slot] === owner[slot] ? 0 : bytes[slot]));
+  const incomingBytes = Object.fromEntries(shards.map(({ name }, at) => [name, incoming[at]]));
+  const slotsToGo = next.filter((at, slot) => at !== owner[slot]).length;
+  return { ...assignment, sizes: { largestBytes, incomingBytes, memoryBytes, slotsToGo } };
 }
 
 /** True if the assignment was computed for these shards. Leaving shards without slots are ignored. */

@@ -21,6 +21,7 @@ import {
   withApplied,
 } from './observations.ts';
 import { countSlots, type SlotTransfer } from '#control/topology/balance.ts';
+import { totalBytes } from '#control/topology/capacity.ts';
 import { divide } from '#control/topology/slot-assignment.ts';
 import { slotRangeText, type SlotRange } from '#control/topology/slots.ts';
 import { assignmentConfigMap } from '#operator/controllers/memorycluster/resharding/slot-assignment.ts';
@@ -187,7 +188,7 @@ export class Cluster {
           userId: 1000,
         };
         const bytes = this.slotBytes;
-        const memoryBytes = bytes.reduce((sum, size) => sum + size, 0);
+        const memoryBytes = totalBytes(action.members.map((name) => this.#status(name)));
         this.#write(assignmentConfigMap(context, divide(action.shards, { bytes, memoryBytes })));
         return;
       }

@@ -1,0 +1,123 @@
+import { expect, test } from 'vitest';
+import { Prng } from '#base/prng.ts';
+import { SLOT_COUNT } from '#base/slot.ts';
+import { SEED } from '#base/testing/seeds.ts';
+import type { MemberStatus } from '#protocol/admin/wire.ts';
+import { type MigratingShard, planResharding } from './resharding.ts';
+import { divide, type Measurement, type SlotAssignment } from './slot-assignment.ts';
+import { equalSlotRanges, type SlotRange } from './slots.ts';
+
+const MIB = 2 ** 20;
+const LIMIT = 1000 * MIB;
+
+/** The data in each slot, and the part of it that cannot spill. */
+class Data {
+  readonly bytes = new Float64Array(SLOT_COUNT);
+  readonly ineligible = new Float64Array(SLOT_COUNT);
+
+  measure() {
+    return { bytes: this.bytes.slice(), memoryBytes: sumOf(this.bytes, [[0, SLOT_COUNT - 1]]) };
+  }
+}
+
+function sumOf(bytes: Float64Array, slots: readonly SlotRange[]): number {
+  return slots.reduce(
+    (sum, [first, last]) => bytes.subarray(first, last + 1).reduce((a, b) => a + b, sum),
+    0,
+  );
+}
+
+function cluster(count: number, staying: number, data: Data, more = {}): MigratingShard[] {
+  return equalSlotRanges(count).map((range, at) => {
+    const status = {
+      slots: [range.join('-')],
+      settingsRevision: 1,
+      moves: { slotsToGo: 0, moving: null, importing: 0, lastFailure: null },
+      memoryBytes: sumOf(data.bytes, [range]),
+      ineligibleBytes: sumOf(data.ineligible, [range]),
+      maxmemoryBytes: LIMIT,
+      ...more,
+    } as unknown as MemberStatus;
+    const primary = { name: `${at}-001`, status };
+    return { name: String(at), members: [], primary, serves: true, leaving: at >= staying };
+  });
+}
+
+/** Reconciles as the operator does, until the stored assignment stays the same. */
+function settle(shards: MigratingShard[], stored: SlotAssignment | null, measured: Measurement) {
+  let division = stored;
+  for (let round = 0; ; round++) {
+    const plan = planResharding(shards, 1, '', division);
+    const next = plan.toDivide === undefined ? undefined : divide(plan.toDivide, measured);
+    if (next === undefined || round === 3) return { ...plan, division: division as SlotAssignment };
+    division = next;
+  }
+}
+
+/** Returns the most that a shard holds afterward, among those that gain any. */
+function largestGrown(bytes: Float64Array, count: number, { slots }: SlotAssignment): number {
+  const before = equalSlotRanges(count).map((range) => sumOf(bytes, [range]));
+  const after = Object.values(slots).map((ranges) => sumOf(bytes, ranges));
+  return Math.max(0, ...after.filter((size, at) => size > before[at]));
+}
+
+test(`a scale-in does not rely on sizes that newer data has outdated (SEED=${SEED})`, () => {
+  const prng = new Prng(SEED);
+  const outcomes = new Set<string>();
+  for (let round = 0; round < 20; round++) {
+    const count = 3 + prng.below(4);
+    const tags = equalSlotRanges(count).map(([first]) => first);
+    const data = new Data();
+    for (const tag of tags) data.bytes[tag] = (250 + prng.below(100)) * MIB;
+    const cached = data.measure();
+    const { division } = settle(cluster(count, count - 1, data), null, cached);
+    data.bytes[tags[count - 1]] += (round % 10) * 80 * MIB;
+    const grown = cluster(count, count - 1, data);
+    const old = settle(grown, division, cached);
+    expect(old.blocker.includes('waiting for new slot sizes')).toBe(old.goals.size === 0);
+    const fresh = settle(grown, old.division, data.measure());
+    expect(fresh.toDivide).toBeUndefined();
+    expect(fresh.isRefused === true).toBe(fresh.goals.size === 0);
+    for (const { division: used } of [old, fresh].filter(({ goals }) => goals.size > 0)) {
+      expect(largestGrown(data.bytes, count, used)).toBeLessThan(0.92 * LIMIT);
+    }
+    outcomes.add([old, fresh].map(({ goals }) => goals.size > 0).join());
+  }
+  expect([...outcomes]).toEqual(expect.arrayContaining(['true,true', 'false,false']));
+});
+
+test('a running migration continues although its staged keys count twice', () => {
+  const data = new Data();
+  data.bytes.fill(0.1 * MIB);
+  const { division } = settle(cluster(3, 2, data), null, data.measure());
+  const moves = { slotsToGo: 1, moving: null, importing: 0, lastFailure: null };
+  const plan = planResharding(cluster(3, 2, data, { moves, memoryBytes: LIMIT }), 1, '', division);
+  expect(plan.goals.get('2')).toHaveLength(2);
+  expect(plan.toDivide).toBeUndefined();
+});
+
+test(`a scale-in never fills over 90% of a resident limit with data that cannot spill (SEED=${SEED})`, () => {
+  const prng = new Prng(SEED);
+  const tiering = { maxmemoryBytes: 10 * LIMIT, maxResidentBytes: LIMIT };
+  const outcomes = new Set<boolean>();
+  for (let round = 0; round < 40; round++) {
+    const count = 3 + prng.below(4);
+    const data = new Data();
+    const mostMib = round % 2 === 0 ? 300 : 800;
+    for (const [first, last] of equalSlotRanges(count)) {
+      const tag = first + prng.below(last - first);
+      data.ineligible[tag] = (mostMib - prng.below(300)) * MIB;
+      data.bytes[tag] = data.ineligible[tag];
+      data.bytes[last] = prng.below(3000) * MIB;
+    }
+    const plan = settle(cluster(count, count - 1, data, tiering), null, data.measure());
+    const migrates = plan.goals.size > 0;
+    outcomes.add(migrates);
+    const grownBytes = migrates ? largestGrown(data.ineligible, count, plan.division) : 0;
+    expect(grownBytes).toBeLessThanOrEqual(0.9 * LIMIT);
+    expect(plan.isRefused === true && plan.blocker.includes('cannot spill')).toBe(!migrates);
+    const larger = cluster(count, count - 1, data, { ...tiering, maxResidentBytes: 6 * LIMIT });
+    expect(planResharding(larger, 1, '', plan.division).goals.size).not.toBe(0);
+  }
+  expect(outcomes.size).toBe(2);
+});
