@@ -58,7 +58,8 @@ export class Resharding {
     const { state, archiving, client, onEvent } = this.#options;
     const { division = null } = state.now;
     const plan = planResharding(shards, revision, archiving.migrationPause(shards), division);
-    const { goals, slotsToGo, empty, blocker, toDivide } = plan;
+    const { goals, slotsToGo, empty, blocker, toDivide, toStore } = plan;
+    if (toStore !== undefined) state.change({ division: toStore });
     const doing = blocker === '' ? [] : [blocker];
     if (blocker !== '' && blocker !== this.#blocker)
       onEvent({ type: 'resharding-blocked', why: blocker });

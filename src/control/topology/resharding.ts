@@ -9,7 +9,7 @@ import { balance, countSlots, type SlotTransfer, type Owner, slotsToMigrate } fr
 import { totalBytes } from './capacity.ts';
 import { checkScaleIn } from './scale-in.ts';
 import type { SeenMember, ShardView } from './shard.ts';
-import { type SlotAssignment, transfersTowards, isFor } from './slot-assignment.ts';
+import { type SlotAssignment, divide, transfersTowards, isFor } from './slot-assignment.ts';
 import type { SlotRange } from './slots.ts';
 
 export type MigratingShard = Pick<ShardView, 'name' | 'members' | 'primary' | 'serves' | 'leaving'>;
@@ -28,6 +28,8 @@ export interface Resharding {
    * and pass it in before any slot migrates.
    */
   readonly toDivide?: readonly Owner[];
+  /** Set if the caller must replace an obsolete assignment with this one, which keeps all slots in place. */
+  readonly toStore?: SlotAssignment;
   /** Set if no slots migrate because a remaining shard would be too full. `blocker` has the sizes. */
   readonly isRefused?: true;
 }
@@ -183,6 +185,9 @@ export function planResharding(
   );
   const isWeighed = division !== null || totalBytes([...primaries.values()]) > LITTLE_BYTES;
   if (!isDecided && isWeighed && slotsToGo > 0) return { ...held, toDivide: owners };
+  // The assignment of a reverted scale-in would apply to the next one, although the data changes in between.
+  if (!isDecided && division !== null && !isLeaving)
+    return { ...held, toStore: divide(owners, { bytes: null, memoryBytes: 0 }) };
   if (isLeaving && slotsToGo > 0 && division?.sizes !== undefined) {
     const isRunning = clearedGoals.length > 0;
     const { blocker, isOutdated } = checkScaleIn(primaries, transfers, division.sizes, isRunning);

@@ -48,7 +48,7 @@ function settle(shards: MigratingShard[], stored: SlotAssignment | null, measure
   let division = stored;
   for (let round = 0; ; round++) {
     const plan = planResharding(shards, 1, '', division);
-    const next = plan.toDivide === undefined ? undefined : divide(plan.toDivide, measured);
+    const next = plan.toDivide === undefined ? plan.toStore : divide(plan.toDivide, measured);
     if (next === undefined || round === 3) return { ...plan, division: division as SlotAssignment };
     division = next;
   }
@@ -94,6 +94,23 @@ test('a running migration continues although its staged keys count twice', () =>
   const plan = planResharding(cluster(3, 2, data, { moves, memoryBytes: LIMIT }), 1, '', division);
   expect(plan.goals.get('2')).toHaveLength(2);
   expect(plan.toDivide).toBeUndefined();
+});
+
+test('a reverted scale-in moves no slot, and the next one measures again', () => {
+  const tags = equalSlotRanges(3).map(([first]) => first);
+  const data = new Data();
+  for (const tag of tags) data.bytes[tag] = 400 * MIB;
+  const first = settle(cluster(3, 2, data), null, data.measure());
+  expect(first.goals.size).not.toBe(0);
+  const reverted = settle(cluster(3, 3, data), first.division, data.measure());
+  expect(reverted).toMatchObject({ goals: new Map(), slotsToGo: 0 });
+  expect(reverted.toStore).toBeUndefined();
+  // The total stays the same, so only a measurement shows that the old assignment overfills the first shard.
+  for (const [at, size] of [550, 100, 550].entries()) data.bytes[tags[at]] = size * MIB;
+  expect(largestGrown(data.bytes, 3, first.division)).toBeGreaterThan(LIMIT);
+  const second = settle(cluster(3, 2, data), reverted.division, data.measure());
+  expect(second.goals.size).not.toBe(0);
+  expect(largestGrown(data.bytes, 3, second.division)).toBe(650 * MIB);
 });
 
 test(`a scale-in never fills over 90% of a resident limit with data that cannot spill (SEED=${SEED})`, () => {

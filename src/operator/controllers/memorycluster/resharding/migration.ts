@@ -14,6 +14,7 @@ import { SLOTS_WAIT } from '#operator/controllers/memorycluster/rollout/exclusio
 import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
 import { primaryHost } from '#control/resources/services.ts';
 import { type ReshardingProgress, reshardingProgress } from '#control/status/shards.ts';
+import { assignmentConfigMap } from './slot-assignment.ts';
 
 export function migrationActions(
   view: ClusterView,
@@ -24,7 +25,11 @@ export function migrationActions(
   if (context.spec.suspend) return [];
   if (holdsSlots)
     return exportActions({ ...view, resharding: reshardingOf(view, SLOTS_WAIT) }, now);
-  const { toDivide } = resharding;
+  const { toDivide, toStore } = resharding;
+  if (toStore !== undefined) {
+    const manifest = assignmentConfigMap(context, toStore);
+    return [...exportActions(view, now), { type: 'apply', manifest }];
+  }
   if (toDivide !== undefined) {
     const members = shards.flatMap(({ primary }) => primary?.name ?? []);
     return [...exportActions(view, now), { type: 'divide-slots', members, shards: toDivide }];

@@ -88,6 +88,18 @@ test('slots of unequal size are assigned by size once, and the assignment surviv
   expect(Object.keys(cluster.sizes())).toEqual(['0001', '0002']);
 });
 
+test('the assignment of a scale-in is replaced if it is reverted before any slot migrates', () => {
+  const cluster = new Cluster(3, { moves: IDLE, memoryBytes: 2 ** 28, maxmemoryBytes: 2 ** 30 });
+  const sizes = cluster.sizes();
+  for (let attempt = 0; attempt < 2; attempt++) {
+    cluster.desiredShards(2);
+    expect(cluster.reconcile().actions.map(({ type }) => type)).toContain('divide-slots');
+    cluster.desiredShards(3);
+    expect(cluster.settle()).toEqual([]);
+    expect(cluster.sizes()).toEqual(sizes);
+  }
+});
+
 test('progress is reported as a percentage of the slots to migrate', () => {
   const cluster = new Cluster(2);
   cluster.desiredShards(4);
