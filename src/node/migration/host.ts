@@ -61,6 +61,12 @@ export interface MigrationHost {
   readonly holdsSlots: boolean;
   /** True if there is free memory for more keys. */
   readonly hasCapacity: boolean;
+  /** True if the keys, including staged ones, are known to exceed the memory limit. */
+  readonly isOverLimit: boolean;
+  /** True if the eviction policy permits evicting some key. */
+  readonly canEvict: boolean;
+  /** The number of evicted keys so far. */
+  readonly evictedKeys: number;
   /** Proposes a ledger entry. Returns its log index, or 0 if proposals are not accepted now. */
   propose(payload: Uint8Array): number;
   /** Like {@link propose}, for a piece of imported keys. `payload` is copied. */

@@ -109,7 +109,7 @@ export class Migrations {
 
   /** True while no key may expire or be evicted. */
   get keepsKeys(): boolean {
-    return this.#slotExport?.holdsAll ?? false;
+    return this.#slotExport?.holdsAll === true || this.#slotImports.overflows;
   }
 
   /** True if staged keys may join the keyspace at any moment. FLUSHALL must wait until they have. */

@@ -4,7 +4,7 @@
  *
  * Once the target has reported that it has all keys, only the source decides whether the slots change owner, and the
  * target keeps asking until it learns the decision. Before that report, the target may drop the import if the source
- * stops responding.
+ * stops responding or the keys do not fit (import-memory.ts).
  */
 import { stepDigest } from './digest-round.ts';
 import { encodeMigrationEntry, encodePiece, type MigrationEntry } from '#protocol/slots/entries.ts';
@@ -17,6 +17,7 @@ import type {
   DecisionFrame,
 } from './frames.ts';
 import type { Digesting, MigrationHost } from './host.ts';
+import { ImportMemory } from './import-memory.ts';
 import { importKey, type ImportRecord } from '#protocol/slots/ledger.ts';
 import { RETRANSMIT_MS } from './timing.ts';
 
@@ -29,6 +30,9 @@ const LONGEST_SILENCE_MS = 30_000;
 
 /** The size of the reorder window, in pieces. Pieces arrive early if an earlier one was lost. */
 const MAX_EARLY = 256;
+
+const NO_MEMORY =
+  'the target shard has no free memory for more keys; add memory, delete data or raise numShards';
 
 /** This primary's volatile state for one import. */
 interface Progress {
@@ -48,6 +52,7 @@ interface Progress {
   index: number;
   /** True if that entry ends the import, so the source is waiting for `ended`. */
   isEnd: boolean;
+  readonly startedMs: number;
   receivedMs: number;
   /** The time at which `ask` was last sent. */
   askedMs: number;
@@ -56,9 +61,17 @@ interface Progress {
 export class SlotImports {
   readonly #host: MigrationHost;
   readonly #progress = new Map<string, Progress>();
+  readonly #memory: ImportMemory;
 
   constructor(host: MigrationHost) {
     this.#host = host;
+    this.#memory = new ImportMemory(host);
+  }
+
+  /** True while staged keys that are about to be dropped exceed the memory limit. No other key may be evicted for them. */
+  get overflows(): boolean {
+    const { coming } = this.#host.ledger;
+    return coming.size > 0 && this.#memory.overflows && coming.values().some(isCopying);
   }
 
   /** Discards the volatile state after a leadership change. */
@@ -111,6 +124,10 @@ export class SlotImports {
     for (const [name, coming] of ledger.coming) {
       const progress = this.#progressOf(name, coming, nowMs);
       const { from, number, pieces, preparedMs } = coming;
+      if (isCopying(coming) && this.#memory.overflows) {
+        this.#dropForMemory(name, coming, nowMs);
+        continue;
+      }
       if (progress.reportedPieces !== pieces) {
         progress.reportedPieces = pieces;
         this.#reportTaken(coming);
@@ -133,6 +150,15 @@ export class SlotImports {
     }
   }
 
+  #dropForMemory(name: string, coming: ImportRecord, nowMs: number): void {
+    const progress = this.#progressOf(name, coming, nowMs);
+    // A `prepared` entry that is not applied yet would forbid the drop.
+    if (progress.index > this.#host.appliedIndex || !this.#host.isConfirmedLeader()) return;
+    this.#refuse(coming.from, coming.number, NO_MEMORY);
+    this.#memory.dropped(progress.startedMs, nowMs);
+    this.#end(name, coming, 'drop', nowMs);
+  }
+
   #reportTaken({ from, number, pieces }: ImportRecord): void {
     const { formatLevel } = this.#host;
     this.#host.send(from, { type: 'taken', from, number, pieces, formatLevel });
@@ -147,7 +173,7 @@ export class SlotImports {
   }
 
   #offered({ from, number, first, last, epoch, libraries, scripts }: Offer, nowMs: number): void {
-    const { ledger, appliedIndex, checkpointIsDue, hasCapacity, mayBegin } = this.#host;
+    const { ledger, appliedIndex, checkpointIsDue, mayBegin } = this.#host;
     const name = importKey(from, number);
     const coming = ledger.coming.get(name);
     const progress = this.#progress.get(name);
@@ -164,7 +190,7 @@ export class SlotImports {
     let reason = '';
     if (ledger.retired) reason = 'the target shard is retired';
     else if (!mayBegin) reason = 'the target shard has members of an older version';
-    else if (!hasCapacity) reason = 'the target shard has no free memory for more keys';
+    else if (!this.#memory.admits(nowMs)) reason = NO_MEMORY;
     if (reason !== '') {
       this.#refuse(from, number, reason);
       return;
@@ -282,6 +308,10 @@ export class SlotImports {
   }
 }
 
+function isCopying({ pieces, preparedMs }: ImportRecord): boolean {
+  return pieces > 0 && preparedMs === 0;
+}
+
 function newProgress(from: string, number: number, proposed: number, receivedMs: number): Progress {
   const askedMs = Number.NEGATIVE_INFINITY;
   const nothing = { reportedPieces: -1, reportedPrepared: false, index: 0, isEnd: false, askedMs };
@@ -293,6 +323,7 @@ function newProgress(from: string, number: number, proposed: number, receivedMs:
     digestAt: 0,
     digesting: null,
     ...nothing,
+    startedMs: receivedMs,
     receivedMs,
   };
 }

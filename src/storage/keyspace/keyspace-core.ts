@@ -319,6 +319,12 @@ export class KeyspaceCore {
     return this.store.memory.isWithin(limitBytes);
   }
 
+  /** True if eviction would delete keys to reach `limitBytes`. Unlike {@link isWithin}, it frees nothing. */
+  exceeds(limitBytes: number): boolean {
+    const { memory } = this.store;
+    return memory.exceeds(limitBytes) && !memory.isEstimate;
+  }
+
   /**
    * Evicts just enough keys for a command that allocates memory, when {@link isWithin} is false. Returns false if the
    * command must be refused.

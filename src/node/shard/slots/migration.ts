@@ -169,6 +169,18 @@ export class SlotMigration implements MigrationHost {
     return this.keys.isWithin(dataLimitBytes + toleratedExcessBytes(this.keys));
   }
 
+  get isOverLimit(): boolean {
+    return this.keys.exceeds(this.#member.host.node.memory.dataLimitBytes);
+  }
+
+  get canEvict(): boolean {
+    return this.keys.eviction.hasCandidates;
+  }
+
+  get evictedKeys(): number {
+    return this.keys.statistics.evicted;
+  }
+
   isConfirmedLeader(): boolean {
     return this.#member.applier.caughtUp && this.#member.leaseHolds();
   }

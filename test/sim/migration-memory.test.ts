@@ -1,0 +1,79 @@
+/** Tests that a slot import stays within the memory limit of its target. */
+import { expect, test } from 'vitest';
+import { utf8 } from '#base/bytes.ts';
+import { invariant } from '#base/invariant.ts';
+import { Prng } from '#base/prng.ts';
+import { slotOfKey } from '#base/slot.ts';
+import { SEED } from '#base/testing/seeds.ts';
+import { ClusterClient } from './migration/movers.ts';
+import { SimCluster } from './parts/cluster.ts';
+import { OPEN_ACCESS } from './parts/shard.ts';
+
+const LIMIT_BYTES = 4 << 20;
+const VALUE = 'x'.repeat(20_000);
+/** The source owns the first tag, and the target owns the second. */
+const [SOURCE, TARGET] = ['{k}', '{a}'];
+const SLOT = slotOfKey(utf8(SOURCE), 0, SOURCE.length);
+
+function setUp(seed: number, policy: string, sourceKeys: number, targetKeys: number) {
+  const cluster = new SimCluster([[[0, 8191]], [[8192, 16383]]], {
+    seed,
+    limits: { maxmemoryBytes: LIMIT_BYTES },
+  });
+  cluster.ready();
+  const settings = { ...OPEN_ACCESS, revision: 2, parameters: { 'maxmemory-policy': policy } };
+  for (const shard of cluster.shards) {
+    invariant(shard.primary !== undefined, 'the shard has a primary');
+    void shard.ask(shard.primary, (one) => one.propose(settings));
+  }
+  cluster.pass(500);
+  const [source, target] = cluster.shards.map(({ primary }) => primary?.member);
+  invariant(source != null && target != null, 'both shards have a primary');
+  expect(target.host.settings.get('maxmemory-policy')).toBe(policy);
+  const client = new ClusterClient(cluster);
+  const keysOf = (tag: string, count: number) => Array.from({ length: count }, (_, i) => tag + i);
+  const [moving, staying] = [keysOf(SOURCE, sourceKeys), keysOf(TARGET, targetKeys)];
+  for (const key of [...moving, ...staying]) client.ask('SET', key, VALUE);
+  const { migrations } = source.slotMigration;
+  migrations.setGoal([{ shard: cluster.shards[1].name, slots: [[SLOT, SLOT]] }]);
+  const hasMoved = (): boolean => target.ownership.owns(SLOT);
+  return { cluster, client, target, migrations, moving, staying, hasMoved };
+}
+
+test.each(['allkeys-lru', 'allkeys-random', 'noeviction'])(
+  `with %s, a slot that does not fit evicts nothing, and migrates after a deletion (SEED=${SEED})`,
+  (policy) => {
+    const prng = new Prng(SEED);
+    const { cluster, client, target, migrations, moving, staying, hasMoved } = setUp(
+      SEED,
+      policy,
+      110 + prng.below(50),
+      110 + prng.below(50),
+    );
+    for (let round = 0; round < 300; round++) {
+      client.ask('SET', `${TARGET}small`, String(round));
+      cluster.pass(prng.below(10));
+    }
+    expect(migrations.status(0).lastFailure?.reason).toMatch(/no free memory/);
+    expect([hasMoved(), target.keyspace.statistics.evicted]).toEqual([false, 0]);
+    expect(client.ask('EXISTS', ...staying)).toBe(staying.length);
+
+    client.ask('DEL', ...staying.slice(10));
+    expect(cluster.world.runUntilDone(hasMoved, 70_000)).toBe(true);
+    expect(client.ask('EXISTS', ...moving)).toBe(moving.length);
+    expect(target.keyspace.statistics.evicted).toBe(0);
+    cluster.pass(500);
+    expect(cluster.shards.flatMap((shard) => shard.divergence())).toEqual([]);
+  },
+);
+
+test(`a cache that its clients keep full accepts slots (SEED=${SEED})`, () => {
+  const { cluster, client, target, moving, hasMoved } = setUp(SEED, 'allkeys-lru', 50, 250);
+  for (let round = 0; round < 100 && !hasMoved(); round++) {
+    expect(client.ask('SET', `${TARGET}new${round}`, VALUE)).toBe('OK');
+    cluster.pass(100);
+  }
+  expect(hasMoved()).toBe(true);
+  expect(client.ask('EXISTS', ...moving)).toBeGreaterThan(0);
+  expect(target.keyspace.memoryBytes).toBeLessThan(LIMIT_BYTES * 1.05);
+});
