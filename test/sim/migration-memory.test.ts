@@ -27,8 +27,8 @@ function setUp(seed: number, policy: string, sourceKeys: number, targetKeys: num
     void shard.ask(shard.primary, (one) => one.propose(settings));
   }
   cluster.pass(500);
-  const [source, target] = cluster.shards.map(({ primary }) => primary?.member);
-  invariant(source != null && target != null, 'both shards have a primary');
+  const [source, target] = cluster.shards.map(({ primary }) => primary?.member ?? null);
+  invariant(source !== null && target !== null, 'both shards have a primary');
   expect(target.host.settings.get('maxmemory-policy')).toBe(policy);
   const client = new ClusterClient(cluster);
   const keysOf = (tag: string, count: number) => Array.from({ length: count }, (_, i) => tag + i);
