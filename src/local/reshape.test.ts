@@ -124,6 +124,16 @@ test('a shard that is added at the next start gets half of the bytes, not half o
     await client.set(key, 'x'.repeat(100_000));
     left--;
   }
+  // Only a new survey number reveals a change that hardly affects the total size.
+  const bytesOfTag = async (survey: number) =>
+    (await first.clientOf('uneven-0001-001').slotSizes(survey))?.bytes[
+      slotOfKey(Buffer.from('tag'), 0, 3)
+    ];
+  await expect.poll(() => bytesOfTag(1), { timeout: 30_000 }).toBe(0);
+  await client.set('{tag}', 'x');
+  expect(await bytesOfTag(1)).toBe(0);
+  await expect.poll(async () => (await bytesOfTag(2)) ?? 0, { timeout: 30_000 }).toBeGreaterThan(0);
+  await client.del('{tag}');
   client.disconnect();
   await first.stop();
   const second = await start(named(2), basePort);

@@ -174,8 +174,8 @@ export class NodeClient {
   }
 
   /** Returns the slot sizes from a primary. Null while it scans its keys, which may take minutes; poll again. */
-  async slotSizes(): Promise<SlotSizes | null> {
-    const reply = await this.#call('GET', '/v1/slot-sizes');
+  async slotSizes(survey: number): Promise<SlotSizes | null> {
+    const reply = await this.#call('GET', `/v1/slot-sizes?survey=${survey}`);
     const { bytes, measuredPercentage } = reply;
     if (measuredPercentage !== undefined) return null;
     if (!Array.isArray(bytes) || !bytes.every((size) => typeof size === 'number')) {

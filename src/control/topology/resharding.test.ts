@@ -132,7 +132,7 @@ test(`a scale-in never grows a shard beyond 90% of maxmemory, however uneven the
         return one;
       });
     const { toDivide = [] } = planResharding(cluster(maxmemoryBytes), 1);
-    const division = divide(toDivide, { bytes, memoryBytes: total });
+    const division = divide(toDivide, { survey: 1, bytes, memoryBytes: total });
     const loads = Object.values(division.slots).map((slots) =>
       slots.reduce(
         (sum, [first, last]) => bytes.subarray(first, last + 1).reduce((a, b) => a + b, sum),

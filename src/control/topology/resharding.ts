@@ -9,7 +9,13 @@ import { balance, countSlots, type SlotTransfer, type Owner, slotsToMigrate } fr
 import { totalBytes } from './capacity.ts';
 import { checkScaleIn } from './scale-in.ts';
 import type { SeenMember, ShardView } from './shard.ts';
-import { type SlotAssignment, divide, transfersTowards, isFor } from './slot-assignment.ts';
+import {
+  type SlotAssignment,
+  divide,
+  nextSurvey,
+  transfersTowards,
+  isFor,
+} from './slot-assignment.ts';
 import type { SlotRange } from './slots.ts';
 
 export type MigratingShard = Pick<ShardView, 'name' | 'members' | 'primary' | 'serves' | 'leaving'>;
@@ -186,8 +192,10 @@ export function planResharding(
   const isWeighed = division !== null || totalBytes([...primaries.values()]) > LITTLE_BYTES;
   if (!isDecided && isWeighed && slotsToGo > 0) return { ...held, toDivide: owners };
   // The assignment of a reverted scale-in would apply to the next one, although the data changes in between.
-  if (!isDecided && division !== null && !isLeaving)
-    return { ...held, toStore: divide(owners, { bytes: null, memoryBytes: 0 }) };
+  if (!isDecided && division !== null && !isLeaving) {
+    const unmeasured = { survey: nextSurvey(division), bytes: null, memoryBytes: 0 };
+    return { ...held, toStore: divide(owners, unmeasured) };
+  }
   if (isLeaving && slotsToGo > 0 && division?.sizes !== undefined) {
     const isRunning = clearedGoals.length > 0;
     const { blocker, isOutdated } = checkScaleIn(primaries, transfers, division.sizes, isRunning);

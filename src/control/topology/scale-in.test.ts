@@ -16,7 +16,11 @@ class Data {
   readonly ineligible = new Float64Array(SLOT_COUNT);
 
   measure() {
-    return { bytes: this.bytes.slice(), memoryBytes: sumOf(this.bytes, [[0, SLOT_COUNT - 1]]) };
+    return {
+      survey: 1,
+      bytes: this.bytes.slice(),
+      memoryBytes: sumOf(this.bytes, [[0, SLOT_COUNT - 1]]),
+    };
   }
 }
 

@@ -47,7 +47,7 @@ export function checkScaleIn(
     const hasChanged = Math.abs(grownBytes) > sizes.memoryBytes * OUTDATED_SHARE;
     return { blocker, isOutdated: hasChanged || slotsToMigrate(transfers) !== sizes.slotsToGo };
   }
-  // Primaries cache their measurements, and a migration can pause for long. Any shard may get all newer data.
+  // Members of 0.2.0 cache their measurements, and a migration can pause for long. Any shard may get all newer data.
   const fullestBytes = Math.max(sizes.largestBytes, ...fills.map((one) => one.memoryBytes));
   const isOutdated =
     !isRunning &&

@@ -47,24 +47,28 @@ function after(division: SlotAssignment): Owner[] {
 test('slots of about the same size are assigned by count', () => {
   const bytes = sizes();
   for (let slot = 0; slot < SLOT_COUNT; slot += 2) bytes[slot] *= 1.2;
-  const division = divide([...formed(1), empty('s2'), empty('s3')], { bytes, memoryBytes: 0 });
+  const division = divide([...formed(1), empty('s2'), empty('s3')], {
+    survey: 1,
+    bytes,
+    memoryBytes: 0,
+  });
   expect(division.slots).toEqual({
     s1: [[0, 5461]],
     s2: [[5462, 10_922]],
     s3: [[10_923, 16_383]],
   });
-  expect(divide([...formed(1), empty('s2'), empty('s3')], { bytes: null, memoryBytes: 0 })).toEqual(
-    {
-      ...division,
-      sizes: undefined,
-    },
-  );
+  expect(
+    divide([...formed(1), empty('s2'), empty('s3')], { survey: 1, bytes: null, memoryBytes: 0 }),
+  ).toEqual({
+    ...division,
+    sizes: undefined,
+  });
 });
 
 test('a slot with a quarter of the data stays, and other slots migrate instead', () => {
   const bytes = sizes({ 100: (SLOT_COUNT / 3) * MIB });
   const shards = [...formed(1), empty('s2'), empty('s3')];
-  const division = divide(shards, { bytes, memoryBytes: 0 });
+  const division = divide(shards, { survey: 1, bytes, memoryBytes: 0 });
   for (const part of partsOf(division, bytes)) expect(Math.abs(part - 1)).toBeLessThan(0.1);
   expect(division.slots['s1'].some(([first, last]) => first <= 100 && last >= 100)).toBe(true);
   const ranges = Object.values(division.slots).flat();
@@ -74,7 +78,7 @@ test('a slot with a quarter of the data stays, and other slots migrate instead',
 test("slots as large as a shard's share get one shard each, and the rest is spread over the others", () => {
   const bytes = sizes({ 1: SLOT_COUNT * MIB, 2: SLOT_COUNT * MIB });
   const shards = [...formed(1), empty('s2'), empty('s3'), empty('s4')];
-  const parts = partsOf(divide(shards, { bytes, memoryBytes: 0 }), bytes);
+  const parts = partsOf(divide(shards, { survey: 1, bytes, memoryBytes: 0 }), bytes);
   expect(parts.map((part) => part.toFixed(1)).toSorted()).toEqual(['0.7', '0.7', '1.3', '1.3']);
 });
 
@@ -82,6 +86,7 @@ test('if only a few slots have keys, the empty slots are still spread', () => {
   const bytes = new Float64Array(SLOT_COUNT);
   for (let slot = 0; slot < 100; slot++) bytes[slot * 7] = MIB;
   const division = divide([...formed(1), empty('s2'), empty('s3'), empty('s4')], {
+    survey: 1,
     bytes,
     memoryBytes: 0,
   });
@@ -95,7 +100,7 @@ test('a shard that is only slightly above its share keeps its slots', () => {
   // The first shard has slightly more than a third.
   const shards = formed(4).map((owner) => ({ ...owner, leaving: owner.name === 's4' }));
   const bytes = sizes({ 5: 3000 * MIB, 16_000: 1800 * MIB });
-  const division = divide(shards, { bytes, memoryBytes: 0 });
+  const division = divide(shards, { survey: 1, bytes, memoryBytes: 0 });
   const gifts = transfersTowards(shards, division);
   expect([...gifts.keys()]).toEqual(['s4']);
 });
@@ -115,7 +120,7 @@ test('for any slot sizes, every shard gets its share, no slot returns to its sou
         ...shards.map((owner, at) => ({ ...owner, leaving: at >= count })),
         ...more.map(empty),
       ];
-      const division = divide(before, { bytes, memoryBytes: 0 });
+      const division = divide(before, { survey: 1, bytes, memoryBytes: 0 });
       const gifts = transfersTowards(before, division);
       shards = after(division);
       const largest = (Math.max(...bytes) * count) / bytes.reduce((sum, size) => sum + size, 0);
@@ -143,7 +148,7 @@ test('for any slot sizes, every shard gets its share, no slot returns to its sou
 });
 
 test('an assignment applies only to its own set of shards, and not if another shard has gained slots since', () => {
-  const division = divide(formed(3), { bytes: null, memoryBytes: 0 });
+  const division = divide(formed(3), { survey: 1, bytes: null, memoryBytes: 0 });
   const [one, two, three] = formed(3);
   expect(isFor(division, [one, two, { ...three, leaving: true }])).toBe(false);
   expect(isFor(division, [one, two, three, empty('s4')])).toBe(false);

@@ -23,6 +23,8 @@ export interface SlotAssignment {
   readonly slots: Readonly<Record<string, readonly SlotRange[]>>;
   /** All shards that existed when the assignment was computed, including leaving ones. */
   readonly known: readonly string[];
+  /** The number of the measurement that it is based on. Absent if an older version stored the assignment. */
+  readonly survey?: number;
   /** Absent if the slot sizes were unknown, or if an older version stored the assignment. */
   readonly sizes?: AssignedSizes;
 }
@@ -41,6 +43,8 @@ export interface AssignedSizes {
 
 /** The slot sizes that the primaries measured. */
 export interface Measurement {
+  /** The number from {@link nextSurvey}. */
+  readonly survey: number;
   /** The memory usage of each slot; null if it is unknown. */
   readonly bytes: ArrayLike<number> | null;
   /** The memory usage that the shards reported together with `bytes`. */
@@ -54,9 +58,14 @@ const EMPTY_SHARE = 0.1;
 /** A slot is assigned individually if it exceeds both this fraction of a shard's share and two average slots. */
 const LARGE_SHARE = 0.02;
 
+/** Numbers the measurement for the next assignment, so that no primary returns the result of an earlier one. */
+export function nextSurvey(stored: SlotAssignment | null): number {
+  return (stored?.survey ?? 0) + 1;
+}
+
 export function divide(
   shards: readonly Owner[],
-  { bytes, memoryBytes }: Measurement,
+  { survey, bytes, memoryBytes }: Measurement,
 ): SlotAssignment {
   const owner = ownerTable(shards);
   const byCount = balanced(shards, owner);
@@ -69,7 +78,8 @@ export function divide(
     if (next[first] !== NO_OWNER) slots.get(shards[next[first]].name)?.push([first, end - 1]);
     first = end;
   }
-  const assignment = { slots: Object.fromEntries(slots), known: shards.map(({ name }) => name) };
+  const known = shards.map(({ name }) => name);
+  const assignment = { slots: Object.fromEntries(slots), known, survey };
   if (bytes === null) return assignment;
   const [now, later] = [owner, next].map((table) => loadsOf(shards, table, (slot) => bytes[slot]));
   const largestBytes = Math.max(0, ...later.filter((load, at) => load > now[at]));

@@ -79,7 +79,7 @@ class Recorder implements AdminHandler {
   maxUnitBytes = 0;
   following = (request: unknown) => this.#call('following', request, {});
   retire = () => this.#call('retire', null, {});
-  slotSizes = () => this.#call('slotSizes', null, { measuredPercentage: 40 });
+  slotSizes = (survey: number) => this.#call('slotSizes', survey, { measuredPercentage: 40 });
   putPeers = (peers: unknown) => this.#call('putPeers', peers, {});
   putSettings = (settings: unknown) =>
     this.#call('putSettings', settings, { revision: 3, index: 17 });
@@ -201,7 +201,7 @@ test("every request reaches the handler with its body, and the handler's answer 
   const archive = { memberId: '00000000000000a4', reason: 'removed', configIndex: 12, term: 4 };
   expect((await ask('POST', '/v1/set-aside', archive)).json).toEqual({});
   expect((await ask('GET', '/v1/digest')).json).toEqual({ index: 9, digest: 'ab' });
-  expect(await ask('GET', '/v1/slot-sizes')).toMatchObject({
+  expect(await ask('GET', '/v1/slot-sizes?survey=7')).toMatchObject({
     status: 202,
     json: { measuredPercentage: 40 },
   });
@@ -215,7 +215,7 @@ test("every request reaches the handler with its body, and the handler's answer 
     ['changeMembership', change],
     ['archiveData', archive],
     ['digest', null],
-    ['slotSizes', null],
+    ['slotSizes', 7],
   ]);
 });
 

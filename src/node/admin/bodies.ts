@@ -337,6 +337,11 @@ export const logQuery = queryParser(
   }),
 );
 
+/** Parses the number of a slot measurement; 0 for none. */
+export const surveyQuery = queryParser(
+  mapped(object({ survey: v.optional(count, 0) }), ({ survey }) => survey),
+);
+
 /** Parses the log index for which the caller awaits a snapshot; 0 for none. */
 export const snapshotsQuery = queryParser(
   mapped(object({ awaited: v.optional(count, 0) }), ({ awaited }) => awaited),

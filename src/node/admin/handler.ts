@@ -92,7 +92,7 @@ export interface AdminHandler {
   /** Retires a shard that has no slots: it stops accepting slots, and the other shards learn that it is gone. */
   retire(): Promise<Answer<Record<string, never>>>;
   /** The caller polls until the answer contains the sizes. */
-  slotSizes(): Promise<Answer<SlotSizes | SlotSizesProgress>>;
+  slotSizes(survey: number): Promise<Answer<SlotSizes | SlotSizesProgress>>;
   putPeers(peers: readonly PeerHint[]): Promise<Answer<Record<string, never>>>;
   putSettings(
     settings: SettingsRequest,

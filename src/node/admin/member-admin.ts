@@ -320,12 +320,13 @@ export class MemberAdmin implements AdminHandler {
     return Promise.resolve({ ok: {} });
   }
 
-  slotSizes(): Promise<Answer<SlotSizes | SlotSizesProgress>> {
+  slotSizes(survey: number): Promise<Answer<SlotSizes | SlotSizesProgress>> {
     const { member } = this.#node;
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
     if (member.state !== 'primary') return Promise.resolve(notPrimary(member));
     this.#survey ??= new SlotSurvey(member.keyspace, () => this.#node.monotonicMs());
-    return Promise.resolve({ ok: this.#survey.ask(JSON.stringify(member.ownership.ranges)) });
+    const key = JSON.stringify([survey, member.ownership.ranges]);
+    return Promise.resolve({ ok: this.#survey.ask(key) });
   }
 
   async retire(): Promise<Answer<Record<string, never>>> {

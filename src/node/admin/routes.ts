@@ -15,6 +15,7 @@ import {
   archiveDataBody,
   settingsBody,
   snapshotsQuery,
+  surveyQuery,
 } from './bodies.ts';
 import type { Body } from './bodies.ts';
 import type { AdminHandler, Answer, FollowingRequest } from './handler.ts';
@@ -77,11 +78,12 @@ export const ROUTES: Readonly<Record<string, Readonly<Record<string, Route>>>> =
   '/v1/slot-sizes': {
     GET: {
       body: 'none',
-      answer: async (handler) => {
-        const answer = await handler.slotSizes();
-        const underWay = 'ok' in answer && 'measuredPercentage' in answer.ok;
-        return underWay ? { status: 202, body: answer.ok } : answered(answer);
-      },
+      answer: (handler, { query }) =>
+        checked(surveyQuery(query), async (survey) => {
+          const answer = await handler.slotSizes(survey);
+          const underWay = 'ok' in answer && 'measuredPercentage' in answer.ok;
+          return underWay ? { status: 202, body: answer.ok } : answered(answer);
+        }),
     },
   },
   '/v1/retire': {

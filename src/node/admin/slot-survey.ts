@@ -1,8 +1,8 @@
 /**
  * Measures the memory that each slot uses, for a caller that polls until the result is ready. It scans all keys in
  * short steps with pauses in between, so that commands are not delayed. The result is cached for ten minutes, so that
- * the caller can wait for slower shards. A poll starts a new scan earlier if slots have migrated or the data has grown,
- * because a scale-in relies on the sizes.
+ * the caller can wait for slower shards. A poll starts a new scan earlier if the caller requests one, slots have
+ * migrated or the data has grown, because a scale-in relies on the sizes.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Member } from '#node/shard/member.ts';
@@ -22,7 +22,7 @@ export class SlotSurvey {
   readonly #keyspace: Measured;
   readonly #monotonicMs: () => number;
   #running: ReturnType<Measured['measureSlots']> | null = null;
-  #result: (SlotSizes & { readonly atMs: number; readonly slots: string }) | null = null;
+  #result: (SlotSizes & { readonly atMs: number; readonly key: string }) | null = null;
 
   constructor(keyspace: Measured, monotonicMs: () => number) {
     this.#keyspace = keyspace;
@@ -31,12 +31,12 @@ export class SlotSurvey {
 
   /**
    * Returns the cached sizes, or the progress of the scan. Starts a scan if needed.
-   * @param slots a text that changes whenever the shard gains or loses slots.
+   * @param key changes with each new survey, and whenever the shard gains or loses slots.
    */
-  ask(slots: string): SlotSizes | SlotSizesProgress {
+  ask(key: string): SlotSizes | SlotSizesProgress {
     const known = this.#result;
     if (
-      known?.slots === slots &&
+      known?.key === key &&
       this.#monotonicMs() - known.atMs < FRESH_MS &&
       this.#keyspace.memoryBytes <= known.memoryBytes * MAX_GROWTH
     ) {
@@ -45,12 +45,12 @@ export class SlotSurvey {
     }
     if (this.#running === null) {
       this.#running = this.#keyspace.measureSlots();
-      void this.#run(this.#running, slots);
+      void this.#run(this.#running, key);
     }
     return { measuredPercentage: this.#running.measuredPercentage };
   }
 
-  async #run(sizes: ReturnType<Measured['measureSlots']>, slots: string): Promise<void> {
+  async #run(sizes: ReturnType<Measured['measureSlots']>, key: string): Promise<void> {
     for (;;) {
       const startMs = this.#monotonicMs();
       if (sizes.step(KEYS_IN_A_STEP)) break;
@@ -58,7 +58,7 @@ export class SlotSurvey {
       await pause(restMs, undefined, { ref: false });
     }
     const { memoryBytes } = this.#keyspace;
-    this.#result = { bytes: [...sizes.bytes], memoryBytes, atMs: this.#monotonicMs(), slots };
+    this.#result = { bytes: [...sizes.bytes], memoryBytes, atMs: this.#monotonicMs(), key };
     this.#running = null;
   }
 }

@@ -130,7 +130,7 @@ function request(
       const body: unknown = payload && JSON.parse(Buffer.from(payload).toString());
       const reply = platform.serve({
         host,
-        path,
+        path: path.split('?')[0],
         body,
         credentials: agent?.options?.secureContext,
       });

@@ -413,9 +413,10 @@ class Run implements Outcome {
   async #assignSlots({
     members,
     shards,
+    survey: number,
   }: Extract<Action, { type: 'divide-slots' }>): Promise<void> {
     const clients = members.flatMap((name) => this.#tools.members.client(this.#key, name) ?? []);
-    const survey = clients.length < members.length ? null : await surveySlots(clients);
+    const survey = clients.length < members.length ? null : await surveySlots(clients, number);
     if (survey === null) return;
     const { bytes, errorPercentage } = survey;
     await this.#apply(assignmentConfigMap(this.#context, divide(shards, survey)));

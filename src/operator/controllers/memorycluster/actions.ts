@@ -107,6 +107,7 @@ export type Action =
       readonly type: 'divide-slots';
       readonly members: readonly string[];
       readonly shards: readonly Owner[];
+      readonly survey: number;
     }
   | {
       readonly type: 'remove-object';

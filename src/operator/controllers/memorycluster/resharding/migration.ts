@@ -14,7 +14,8 @@ import { SLOTS_WAIT } from '#operator/controllers/memorycluster/rollout/exclusio
 import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
 import { primaryHost } from '#control/resources/services.ts';
 import { type ReshardingProgress, reshardingProgress } from '#control/status/shards.ts';
-import { assignmentConfigMap } from './slot-assignment.ts';
+import { nextSurvey } from '#control/topology/slot-assignment.ts';
+import { assignmentConfigMap, storedAssignment } from './slot-assignment.ts';
 
 export function migrationActions(
   view: ClusterView,
@@ -32,7 +33,11 @@ export function migrationActions(
   }
   if (toDivide !== undefined) {
     const members = shards.flatMap(({ primary }) => primary?.name ?? []);
-    return [...exportActions(view, now), { type: 'divide-slots', members, shards: toDivide }];
+    const survey = nextSurvey(storedAssignment(view.observed, context));
+    return [
+      ...exportActions(view, now),
+      { type: 'divide-slots', members, shards: toDivide, survey },
+    ];
   }
   return exportActions(view, now);
 }

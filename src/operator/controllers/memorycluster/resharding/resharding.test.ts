@@ -93,7 +93,9 @@ test('the assignment of a scale-in is replaced if it is reverted before any slot
   const sizes = cluster.sizes();
   for (let attempt = 0; attempt < 2; attempt++) {
     cluster.desiredShards(2);
-    expect(cluster.reconcile().actions.map(({ type }) => type)).toContain('divide-slots');
+    expect(cluster.reconcile().actions).toContainEqual(
+      expect.objectContaining({ type: 'divide-slots', survey: 2 * attempt + 1 }),
+    );
     cluster.desiredShards(3);
     expect(cluster.settle()).toEqual([]);
     expect(cluster.sizes()).toEqual(sizes);

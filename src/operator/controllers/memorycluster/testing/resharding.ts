@@ -187,9 +187,9 @@ export class Cluster {
           operatorNamespace: '',
           userId: 1000,
         };
-        const bytes = this.slotBytes;
         const memoryBytes = totalBytes(action.members.map((name) => this.#status(name)));
-        this.#write(assignmentConfigMap(context, divide(action.shards, { bytes, memoryBytes })));
+        const measured = { survey: action.survey, bytes: this.slotBytes, memoryBytes };
+        this.#write(assignmentConfigMap(context, divide(action.shards, measured)));
         return;
       }
       case 'mark-retired': {
