@@ -14,6 +14,8 @@ export interface Owner {
   readonly slots: readonly SlotRange[];
   /** True if the shard is being removed and must end up with no slots. */
   readonly leaving: boolean;
+  /** The data size that the shard should not exceed while slots migrate. Absent for no limit. */
+  readonly roomBytes?: number;
 }
 
 /** The slots that a shard must migrate to one target shard. */

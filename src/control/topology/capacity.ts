@@ -35,11 +35,16 @@ export function whyTooFew(primaries: readonly Fill[], count: number): string {
   return `the data takes ${mib(used)}, and ${count} shards have room for ${mib(capacity)} (${ofEach})`;
 }
 
+/** Returns the data size to which a migration may grow one shard. It may be infinite. */
+export function roomBytesOf(primaries: readonly Fill[]): number {
+  return Math.floor(sumOf(primaries).least * MAX_FILLED_ALONE) || Number.POSITIVE_INFINITY;
+}
+
 /** Returns why a shard cannot grow to `largestBytes` although the data fits on average, or '' if it can. */
 export function whyTooUneven(primaries: readonly Fill[], largestBytes: number): string {
   const { least } = sumOf(primaries);
-  const capacity = Math.floor(least * MAX_FILLED_ALONE);
-  if (least === 0 || largestBytes <= capacity) return '';
+  const capacity = roomBytesOf(primaries);
+  if (largestBytes <= capacity) return '';
   return (
     `the slots cannot be divided evenly: one shard would get ${mib(largestBytes)} of data, and has room for ` +
     `${mib(capacity)} (${MAX_FILLED_ALONE * 100} % of ${mib(least)}); add memory, delete data or raise numShards`

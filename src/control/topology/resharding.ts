@@ -6,7 +6,7 @@
 import type { MigrationStatus } from '#protocol/admin/wire.ts';
 import { parseSlotRange, SLOT_COUNT } from '#base/slot.ts';
 import { balance, countSlots, type SlotTransfer, type Owner, slotsToMigrate } from './balance.ts';
-import { totalBytes } from './capacity.ts';
+import { roomBytesOf, totalBytes } from './capacity.ts';
 import { checkScaleIn } from './scale-in.ts';
 import type { SeenMember, ShardView } from './shard.ts';
 import {
@@ -189,8 +189,11 @@ export function planResharding(
   const primaries = new Map(
     shards.flatMap(({ name, primary }) => (primary ? [[name, primary.status] as const] : [])),
   );
-  const isWeighed = division !== null || totalBytes([...primaries.values()]) > LITTLE_BYTES;
-  if (!isDecided && isWeighed && slotsToGo > 0) return { ...held, toDivide: owners };
+  const fills = [...primaries.values()];
+  const roomBytes = roomBytesOf(fills);
+  const toDivide = owners.map((owner) => ({ ...owner, roomBytes }));
+  const isWeighed = division !== null || totalBytes(fills) > LITTLE_BYTES;
+  if (!isDecided && isWeighed && slotsToGo > 0) return { ...held, toDivide };
   // The assignment of a reverted scale-in would apply to the next one, although the data changes in between.
   if (!isDecided && division !== null && !isLeaving) {
     const unmeasured = { survey: nextSurvey(division), bytes: null, memoryBytes: 0 };
@@ -199,7 +202,7 @@ export function planResharding(
   if (isLeaving && slotsToGo > 0 && division?.sizes !== undefined) {
     const isRunning = clearedGoals.length > 0;
     const { blocker, isOutdated } = checkScaleIn(primaries, transfers, division.sizes, isRunning);
-    if (isOutdated) return { ...held, blocker, toDivide: owners };
+    if (isOutdated) return { ...held, blocker, toDivide };
     if (blocker !== '') return { ...held, blocker, isRefused: true };
   }
   // An empty goal cancels an earlier one that is now obsolete.

@@ -142,3 +142,54 @@ test(`a scale-in never fills over 90% of a resident limit with data that cannot 
   }
   expect(outcomes.size).toBe(2);
 });
+
+test(`every accepted change finishes, although no shard accepts slots beyond maxmemory (SEED=${SEED})`, () => {
+  const prng = new Prng(SEED);
+  let accepted = 0;
+  for (let round = 0; round < 60; round++) {
+    const count = 3 + prng.below(2);
+    const isScaleIn = round % 2 === 0;
+    // The last shard is nearly or completely empty. Each other one is nearly full, of hash tags or of small keys.
+    const data = new Data();
+    for (const [at, [first, last]] of equalSlotRanges(count).entries()) {
+      const size =
+        (at < count - 1 ? 600 + prng.below(390) : Number(isScaleIn) * prng.below(20)) * MIB;
+      const tags = prng.below(3) * 2;
+      if (tags === 0) data.bytes.fill(size / (last - first + 1), first, last + 1);
+      else data.bytes.fill(size / tags, first, first + tags);
+    }
+    const shards = cluster(count, isScaleIn ? count - 1 : count, data);
+    if (!isScaleIn) {
+      const [[first]] = equalSlotRanges(count).slice(-1);
+      const slots = shards.map(({ primary }) => primary?.status.slots as string[]);
+      slots[0].push(...slots[count - 1].splice(0));
+      expect(data.bytes[first]).toBe(0);
+    }
+    const { goals } = settle(shards, null, data.measure());
+    accepted += Number(goals.size > 0);
+    // In the worst order, a shard receives all its slots before it sends any.
+    const loads = shards.map(({ primary }) => primary?.status.memoryBytes ?? 0);
+    const transfers = [...goals].flatMap(([from, targets]) =>
+      targets.map(({ shard, slots }) => ({
+        from: +from,
+        to: +shard,
+        size: sumOf(data.bytes, slots),
+      })),
+    );
+    const peaks = loads.map((load, at) =>
+      transfers.reduce((sum, { to, size }) => sum + (to === at ? size : 0), load),
+    );
+    const waits = transfers.filter(({ to, size }) => size > 0 && peaks[to] > LIMIT);
+    expect(waits.filter(({ from }) => waits.some(({ to }) => to === from))).toEqual([]);
+    expect(isScaleIn ? waits : []).toEqual([]);
+  }
+  expect(accepted).toBeGreaterThan(30);
+});
+
+test('a scale-in that fits as it is does not make two full shards exchange slots', () => {
+  const [[first], [from, to]] = equalSlotRanges(3);
+  const data = new Data();
+  data.bytes.fill(470 * MIB, first, first + 2);
+  data.bytes.fill((620 * MIB) / (to - from + 1), from, to + 1);
+  expect([...settle(cluster(3, 2, data), null, data.measure()).goals.keys()]).toEqual(['2']);
+});

@@ -5,6 +5,7 @@
  *
  * Invariants: no shard gets much more than its share of bytes, unless a single slot is that large; the largest slots
  * stay where they are as far as that allows, because they take the longest to migrate; empty slots are spread too.
+ * These yield to one rule: no two shards wait for each other to free memory.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import {
@@ -69,7 +70,7 @@ export function divide(
 ): SlotAssignment {
   const owner = ownerTable(shards);
   const byCount = balanced(shards, owner);
-  const next = bytes === null ? byCount : byBytes(shards, owner, byCount, bytes);
+  const next = bytes === null ? byCount : withoutDeadlock(shards, owner, byCount, bytes);
   const slots = new Map<string, SlotRange[]>();
   for (const { name, leaving } of shards) if (!leaving) slots.set(name, []);
   for (let first = 0; first < SLOT_COUNT; ) {
@@ -112,11 +113,36 @@ export function transfersTowards(
   return transfersBetween(shards, owner, next);
 }
 
+/**
+ * A shard is crowded if it has room for the slots that it receives only after it has sent others away. Two such shards
+ * can wait for each other forever.
+ */
+function withoutDeadlock(
+  shards: readonly Owner[],
+  owner: Int16Array,
+  byCount: Int16Array,
+  bytes: ArrayLike<number>,
+): Int16Array {
+  const next = byBytes(shards, owner, byCount, bytes, false);
+  const moved = (slot: number): number => (next[slot] === owner[slot] ? 0 : bytes[slot]);
+  const now = loadsOf(shards, owner, (slot) => bytes[slot]);
+  const [sent, received] = [owner, next].map((table) => loadsOf(shards, table, moved));
+  const isCrowded = shards.map(
+    ({ roomBytes = Number.POSITIVE_INFINITY }, at) =>
+      sent[at] > 0 && received[at] > 0 && now[at] + received[at] > roomBytes,
+  );
+  if (!isCrowded.includes(true)) return next;
+  if (shards.some(({ leaving }) => leaving)) return byBytes(shards, owner, byCount, bytes, true);
+  return next.map((at, slot) => (isCrowded[at] && isCrowded[owner[slot]] ? owner[slot] : at));
+}
+
+/** @param onlyLeaving true if the remaining shards keep all their slots. */
 function byBytes(
   shards: readonly Owner[],
   owner: Int16Array,
   byCount: Int16Array,
   bytes: ArrayLike<number>,
+  onlyLeaving: boolean,
 ): Int16Array {
   const staying = [...shards.keys()].filter((at) => !shards[at].leaving);
   const all = Array.from(bytes).reduce((sum, size) => sum + size, 0);
@@ -125,12 +151,13 @@ function byBytes(
   const share = weights.reduce((sum, weight) => sum + weight, 0) / staying.length;
   // The fullest shard holds at least the largest slot.
   const most = Math.max(share, ...weights) * TOLERANCE;
-  if (loadsOf(shards, byCount, weightOf).every((load) => load <= most)) return byCount;
-  const next = new Int16Array(SLOT_COUNT).fill(NO_OWNER);
-  const loads = shards.map(() => 0);
+  if (!onlyLeaving && loadsOf(shards, byCount, weightOf).every((load) => load <= most))
+    return byCount;
+  const next = owner.map((at) => (onlyLeaving && shards[at]?.leaving === false ? at : NO_OWNER));
+  const loads = loadsOf(shards, next, weightOf);
   const least = Math.max(share * LARGE_SHARE, (2 * share * staying.length) / SLOT_COUNT);
   const large = [...weights.keys()]
-    .filter((slot) => weights[slot] > least)
+    .filter((slot) => weights[slot] > least && next[slot] === NO_OWNER)
     .toSorted((one, other) => weights[other] - weights[one]);
   // The load of each shard if only large slots migrated.
   const held = loadsOf(shards, owner, weightOf);
