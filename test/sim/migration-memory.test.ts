@@ -69,11 +69,24 @@ test.each(['allkeys-lru', 'allkeys-random', 'noeviction'])(
 
 test(`a cache that its clients keep full accepts slots (SEED=${SEED})`, () => {
   const { cluster, client, target, moving, hasMoved } = setUp(SEED, 'allkeys-lru', 50, 250);
-  for (let round = 0; round < 100 && !hasMoved(); round++) {
+  for (let round = 0; round < 200 && !hasMoved(); round++) {
     expect(client.ask('SET', `${TARGET}new${round}`, VALUE)).toBe('OK');
     cluster.pass(100);
   }
   expect(hasMoved()).toBe(true);
   expect(client.ask('EXISTS', ...moving)).toBeGreaterThan(0);
   expect(target.keyspace.memoryBytes).toBeLessThan(LIMIT_BYTES * 1.05);
+});
+
+test(`a burst of writes that evicts keys does not let an import evict more (SEED=${SEED})`, () => {
+  const { cluster, client, target, hasMoved } = setUp(SEED, 'allkeys-lru', 150, 100);
+  const burst = Array.from({ length: 130 }, (_, i) => `${TARGET}burst${i}`);
+  cluster.pass(3000);
+  for (const key of burst) client.ask('SET', key, VALUE);
+  cluster.pass(3000);
+  client.ask('DEL', ...burst);
+  const { evicted } = target.keyspace.statistics;
+  expect(evicted).toBeGreaterThan(0);
+  cluster.pass(12_000);
+  expect([hasMoved(), target.keyspace.statistics.evicted]).toEqual([false, evicted]);
 });

@@ -63,8 +63,8 @@ export interface MigrationHost {
   readonly hasCapacity: boolean;
   /** True if the keys, including staged ones, are known to exceed the memory limit. */
   readonly isOverLimit: boolean;
-  /** True if the eviction policy permits evicting some key. */
-  readonly canEvict: boolean;
+  /** True if the memory is nearly full, and the eviction policy permits evicting some key. */
+  readonly isFullCache: boolean;
   /** The number of evicted keys so far. */
   readonly evictedKeys: number;
   /** Proposes a ledger entry. Returns its log index, or 0 if proposals are not accepted now. */

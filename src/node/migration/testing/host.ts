@@ -61,7 +61,7 @@ export function testHost(isSure: boolean, digesting: Digesting = { step: () => t
     mayBegin: true,
     hasCapacity: true,
     isOverLimit: false,
-    canEvict: false,
+    isFullCache: false,
     evictedKeys: 0,
     isConfirmedLeader: () => isSure,
     propose: (payload) => proposed.push(decodeMigrationEntry(payload)),

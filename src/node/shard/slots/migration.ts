@@ -56,6 +56,8 @@ interface MigratingMember
 const NO_LIBRARIES = new Uint8Array(0);
 /** The format level that slot migration entries require. */
 const LEVEL = 4;
+/** Eviction keeps a cache above this share of its limit. */
+const FULL_SHARE = 0.9;
 
 export class SlotMigration implements MigrationHost {
   readonly shard: string;
@@ -173,8 +175,10 @@ export class SlotMigration implements MigrationHost {
     return this.keys.exceeds(this.#member.host.node.memory.dataLimitBytes);
   }
 
-  get canEvict(): boolean {
-    return this.keys.eviction.hasCandidates;
+  get isFullCache(): boolean {
+    const { eviction, memoryBytes, tier } = this.keys;
+    const fullBytes = this.#member.host.node.memory.dataLimitBytes * FULL_SHARE;
+    return eviction.hasCandidates && (memoryBytes > fullBytes || tier?.isExhausted === true);
   }
 
   get evictedKeys(): number {
