@@ -15,7 +15,7 @@ const HEALTHY_REASONS = ['Replicating', 'Demoted', 'Promoted'];
 
 export const localStatus: LocalForm = localForm(
   'status',
-  'With `--data`, show the members and problems of a local cluster, its change capture backlog, and how it follows its source: the preflight findings, the progress and the lag.',
+  'With `--data`, show the members, problems and changes in progress of a local cluster, its change capture backlog, and how it follows its source: the preflight findings, the progress and the lag.',
   {},
   printStatus,
 );
@@ -30,7 +30,8 @@ async function printStatus(directory: string, name: string, options: ParsedFlags
   const running = isRunning(record) || metrics.size > 0;
   // The captures of a following cluster start at its promotion.
   const closed = follow && condition.reason !== 'Promoted' ? 0 : (captures?.closedStreams ?? 0);
-  const problems = running ? [...problemsOf(inspected, closed), ...readProblems(files)] : [];
+  const { problems: reported = [], changes = [] } = running ? readProblems(files) : {};
+  const problems = running ? [...problemsOf(inspected, closed), ...reported] : [];
   const isConnecting = !isRunning(record) || record.isConnecting === true;
   if (running && condition?.reason === 'Replicating' && isConnecting)
     problems.push('the replicator is not connected to the source yet');
@@ -41,11 +42,12 @@ async function printStatus(directory: string, name: string, options: ParsedFlags
   const lines = [
     `${name}: ${running ? (condition?.message ?? (healthy ? 'healthy' : 'unhealthy')) : stopped}`,
     ...problems,
+    ...changes.map((change) => `in progress: ${change}`),
     ...ready.map((member) => `${member.name} (${member.role}) is ready`),
     ...(follow ? followLines(follow, Date.now()) : []),
     ...(captures ? captureLines(captures.view) : []),
   ];
-  const view = { name, running, healthy, problems, shards, condition, follow };
+  const view = { name, running, healthy, problems, changes, shards, condition, follow };
   if (wantsJson(options)) writeJson({ ...view, changeCaptures: captures?.view });
   else process.stdout.write(`${lines.join('\n  ')}\n`);
   if (!healthy) process.exitCode = EXIT.failed;

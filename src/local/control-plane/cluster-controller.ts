@@ -133,7 +133,8 @@ export class ClusterController implements StartedCluster {
     if (isSettled && this.#isRestarting) status = { ...status, phase: 'updating' };
     store.writeStatus(object, status);
     if (this.#run?.cluster) {
-      const unwritten = writeProblems(this.#files, status.conditions, this.#run.isStarted);
+      const changes = this.#run.cluster.observation?.changing ?? [];
+      const unwritten = writeProblems(this.#files, status.conditions, this.#run.isStarted, changes);
       this.#announce(object, 'Warning', 'StatusNotWritten', unwritten);
     }
     if (definition === null)

@@ -23,8 +23,8 @@ function healthyCluster() {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-problems-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const files = clusterFiles(folder, 'shop');
-  expect(writeProblems(files, [], true)).toBe('');
-  expect(readProblems(files)).toEqual([]);
+  expect(writeProblems(files, [], true, [])).toBe('');
+  expect(readProblems(files).problems).toEqual([]);
   return files;
 }
 
@@ -35,11 +35,11 @@ test.each<[string, (path: string) => void]>([
   const files = healthyCluster();
   const temporary = `${files.problems}.${process.pid}.tmp`;
   obstruct(temporary);
-  expect(writeProblems(files, LOST, true)).toContain('cannot show');
-  expect(readProblems(files)).toEqual(UNKNOWN);
+  expect(writeProblems(files, LOST, true, [])).toContain('cannot show');
+  expect(readProblems(files).problems).toEqual(UNKNOWN);
   rmSync(temporary, { recursive: true });
-  expect(writeProblems(files, LOST, true)).toBe('');
-  expect(readProblems(files)).toEqual(['MajorityLost: two disks']);
+  expect(writeProblems(files, LOST, true, [])).toBe('');
+  expect(readProblems(files).problems).toEqual(['MajorityLost: two disks']);
 });
 
 test.each<[string, (path: string) => void]>([
@@ -49,15 +49,22 @@ test.each<[string, (path: string) => void]>([
 ])('a %s file is reported until the next reconcile replaces it', (_, damage) => {
   const files = healthyCluster();
   damage(files.problems);
-  expect(readProblems(files)).toEqual(UNKNOWN);
-  writeProblems(files, [], true);
-  expect(readProblems(files)).toEqual([]);
+  expect(readProblems(files).problems).toEqual(UNKNOWN);
+  writeProblems(files, [], true, []);
+  expect(readProblems(files).problems).toEqual([]);
 });
 
 test('the file in a read-only folder is not trusted', () => {
   const files = healthyCluster();
   chmodSync(files.root, 0o555);
-  const problems = readProblems(files);
+  const problems = readProblems(files).problems;
   chmodSync(files.root, 0o755);
   expect(problems).toEqual(UNKNOWN);
+});
+
+test('a change that waits is reported with its reason, but not as a problem', () => {
+  const files = healthyCluster();
+  const changes = ['shard 0003 is retrying its slot migration: no free memory'];
+  writeProblems(files, [], true, changes);
+  expect(readProblems(files)).toEqual({ problems: [], changes });
 });

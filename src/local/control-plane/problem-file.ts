@@ -1,6 +1,6 @@
 /**
- * Passes the problems in a cluster's conditions to `holdfast status`, which runs in another process. A file that
- * cannot be updated is deleted or expires, so that it does not report health falsely.
+ * Passes the problems in a cluster's conditions, and its changes in progress, to `holdfast status`, which runs in
+ * another process. A file that cannot be updated is deleted or expires, so that it does not report health falsely.
  */
 import { constants, statSync, utimesSync } from 'node:fs';
 import type { ConditionValue } from '#api/schema/blocks.ts';
@@ -13,12 +13,22 @@ const CHECKED_DIRECTLY = ['MembersReachable', 'Following'];
 /** Every reconcile renews the modification time. */
 const MAX_AGE_MS = 30_000;
 
-export function readProblems({ root, problems }: ClusterFiles): readonly string[] {
-  const unknown = (why: string): string[] => [`the conditions are unknown: ${why}`];
+export interface ProblemReport {
+  readonly problems: readonly string[];
+  /** Work during which the cluster keeps serving, and the reasons why it waits. */
+  readonly changes: readonly string[];
+}
+
+export function readProblems({ root, problems }: ClusterFiles): ProblemReport {
+  const unknown = (why: string): ProblemReport => ({
+    problems: [`the conditions are unknown: ${why}`],
+    changes: [],
+  });
   try {
     if ((statSync(root).mode & constants.S_IWUSR) === 0) return unknown(`${root} is read-only`);
-    const messages = readJson(problems) as readonly string[] | null;
-    if (messages !== null && Date.now() - statSync(problems).mtimeMs < MAX_AGE_MS) return messages;
+    const report = readJson(problems) as ProblemReport | null;
+    if (report?.problems !== undefined && Date.now() - statSync(problems).mtimeMs < MAX_AGE_MS)
+      return report;
     return unknown(`holdfast local is not updating ${problems}; check its output`);
   } catch (error) {
     return unknown(`cannot read ${problems}: ${errorMessage(error)}`);
@@ -33,12 +43,13 @@ export function writeProblems(
   { problems: path }: ClusterFiles,
   conditions: readonly ConditionValue[],
   isStarted: boolean,
+  changes: readonly string[],
 ): string {
   const relevant = conditions.filter(({ type, status }) =>
     type === 'QuorumHealthy' ? status === 'False' : isStarted && !CHECKED_DIRECTLY.includes(type),
   );
-  const messages = problemsOf(relevant).map(({ reason, message }) => `${reason}: ${message}`);
-  const text = `${JSON.stringify(messages)}\n`;
+  const problems = problemsOf(relevant).map(({ reason, message }) => `${reason}: ${message}`);
+  const text = `${JSON.stringify({ problems, changes } satisfies ProblemReport)}\n`;
   try {
     if (readText(path) === text) utimesSync(path, new Date(), new Date());
     else writeFile(path, text);
