@@ -153,7 +153,7 @@ function byBytes(
   const most = Math.max(share, ...weights) * TOLERANCE;
   if (!onlyLeaving && loadsOf(shards, byCount, weightOf).every((load) => load <= most))
     return byCount;
-  const next = owner.map((at) => (onlyLeaving && shards[at]?.leaving === false ? at : NO_OWNER));
+  const next = owner.map((at) => (onlyLeaving && staying.includes(at) ? at : NO_OWNER));
   const loads = loadsOf(shards, next, weightOf);
   const least = Math.max(share * LARGE_SHARE, (2 * share * staying.length) / SLOT_COUNT);
   const large = [...weights.keys()]
