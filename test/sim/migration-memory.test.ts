@@ -11,11 +11,19 @@ import { OPEN_ACCESS } from './parts/shard.ts';
 
 const LIMIT_BYTES = 4 << 20;
 const VALUE = 'x'.repeat(20_000);
+/** This many values fill about 97% of the limit. */
+const NEARLY_ALL_KEYS = 198;
 /** The source owns the first tag, and the target owns the second. */
 const [SOURCE, TARGET] = ['{k}', '{a}'];
 const SLOT = slotOfKey(utf8(SOURCE), 0, SOURCE.length);
 
-function setUp(seed: number, policy: string, sourceKeys: number, targetKeys: number) {
+function setUp(
+  seed: number,
+  policy: string,
+  sourceKeys: number,
+  targetKeys: number,
+  isScaleIn = false,
+) {
   const cluster = new SimCluster([[[0, 8191]], [[8192, 16383]]], {
     seed,
     limits: { maxmemoryBytes: LIMIT_BYTES },
@@ -35,7 +43,7 @@ function setUp(seed: number, policy: string, sourceKeys: number, targetKeys: num
   const [moving, staying] = [keysOf(SOURCE, sourceKeys), keysOf(TARGET, targetKeys)];
   for (const key of [...moving, ...staying]) client.ask('SET', key, VALUE);
   const { migrations } = source.slotMigration;
-  migrations.setGoal([{ shard: cluster.shards[1].name, slots: [[SLOT, SLOT]] }]);
+  migrations.setGoal([{ shard: cluster.shards[1].name, slots: [[SLOT, SLOT]], isScaleIn }]);
   const hasMoved = (): boolean => target.ownership.owns(SLOT);
   return { cluster, client, target, migrations, moving, staying, hasMoved };
 }
@@ -90,3 +98,48 @@ test(`a burst of writes that evicts keys does not let an import evict more (SEED
   cluster.pass(12_000);
   expect([hasMoved(), target.keyspace.statistics.evicted]).toEqual([false, evicted]);
 });
+
+test.each([100, 3000, 12_000])(
+  `a scale-in evicts nothing from a full cache that gets a write every %d ms (SEED=${SEED})`,
+  (intervalMs) => {
+    const sourceKeys = 20 + new Prng(SEED).below(100);
+    const { cluster, client, target, migrations, moving, hasMoved } = setUp(
+      SEED,
+      'allkeys-lru',
+      sourceKeys,
+      250,
+      true,
+    );
+    const { statistics } = target.keyspace;
+    const evictedBefore = statistics.evicted;
+    let writes = 0;
+    for (; writes * intervalMs < 25_000; writes++) {
+      expect(client.ask('SET', `${TARGET}new${writes}`, VALUE)).toBe('OK');
+      cluster.pass(intervalMs);
+    }
+    expect(hasMoved()).toBe(false);
+    expect(migrations.status(0).lastFailure?.reason).toMatch(/no free memory/);
+    // The longer names of the new keys can displace one more key.
+    expect(statistics.evicted - evictedBefore).toBeLessThanOrEqual(writes + 1);
+    expect(client.ask('EXISTS', ...moving)).toBe(moving.length);
+  },
+);
+
+test.each([true, false])(
+  `only a scale-in leaves memory for client writes: isScaleIn=%s (SEED=${SEED})`,
+  (isScaleIn) => {
+    const sourceKeys = 20 + new Prng(SEED).below(100);
+    const { cluster, client, target, staying, hasMoved } = setUp(
+      SEED,
+      'allkeys-lru',
+      sourceKeys,
+      NEARLY_ALL_KEYS - sourceKeys,
+      isScaleIn,
+    );
+    expect(cluster.world.runUntilDone(hasMoved, 15_000)).toBe(!isScaleIn);
+    expect(target.keyspace.memoryBytes > LIMIT_BYTES * 0.95).toBe(!isScaleIn);
+    client.ask('DEL', ...staying.slice(0, 20));
+    expect(cluster.world.runUntilDone(hasMoved, 70_000)).toBe(true);
+    expect(target.keyspace.statistics.evicted).toBe(0);
+  },
+);

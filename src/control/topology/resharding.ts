@@ -3,7 +3,7 @@
  * Every reconcile recomputes the plan. The primaries run the migrations, so the caller may crash at any time. The
  * functions are pure.
  */
-import type { MigrationStatus } from '#protocol/admin/wire.ts';
+import type { MigrationGoal, MigrationStatus } from '#protocol/admin/wire.ts';
 import { parseSlotRange, SLOT_COUNT } from '#base/slot.ts';
 import { balance, countSlots, type SlotTransfer, type Owner, slotsToMigrate } from './balance.ts';
 import { roomBytesOf, totalBytes } from './capacity.ts';
@@ -22,7 +22,7 @@ export type MigratingShard = Pick<ShardView, 'name' | 'members' | 'primary' | 's
 
 export interface Resharding {
   /** The complete migration goal to send to each shard's primary, by shard name. */
-  readonly goals: ReadonlyMap<string, readonly SlotTransfer[]>;
+  readonly goals: ReadonlyMap<string, readonly MigrationGoal[]>;
   /** The number of slots that still have to migrate; null if it is currently unknown. */
   readonly slotsToGo: number | null;
   /** Leaving shards that are empty. */
@@ -206,7 +206,9 @@ export function planResharding(
     if (blocker !== '') return { ...held, blocker, isRefused: true };
   }
   // An empty goal cancels an earlier one that is now obsolete.
-  const goals = new Map<string, readonly SlotTransfer[]>([...clearedGoals, ...transfers]);
+  const goals = new Map<string, readonly MigrationGoal[]>(clearedGoals);
+  for (const [name, targets] of transfers)
+    goals.set(name, isLeaving ? targets.map((one) => ({ ...one, isScaleIn: true })) : targets);
   const empty = shards.filter((shard) => shard.leaving && isEmpty(shard)).map(({ name }) => name);
   const [failure] = shards.flatMap(({ name, primary }) => {
     const last = primary?.status.moves?.lastFailure ?? null;

@@ -143,7 +143,7 @@ test(`a scale-in never fills over 90% of a resident limit with data that cannot 
   expect(outcomes.size).toBe(2);
 });
 
-test(`every accepted change finishes, although no shard accepts slots beyond maxmemory (SEED=${SEED})`, () => {
+test(`every accepted change finishes, although no shard accepts slots beyond its limit (SEED=${SEED})`, () => {
   const prng = new Prng(SEED);
   let accepted = 0;
   for (let round = 0; round < 60; round++) {
@@ -178,7 +178,8 @@ test(`every accepted change finishes, although no shard accepts slots beyond max
     const peaks = loads.map((load, at) =>
       transfers.reduce((sum, { to, size }) => sum + (to === at ? size : 0), load),
     );
-    const waits = transfers.filter(({ to, size }) => size > 0 && peaks[to] > LIMIT);
+    const limit = isScaleIn ? 0.95 * LIMIT : LIMIT;
+    const waits = transfers.filter(({ to, size }) => size > 0 && peaks[to] > limit);
     expect(waits.filter(({ from }) => waits.some(({ to }) => to === from))).toEqual([]);
     expect(isScaleIn ? waits : []).toEqual([]);
   }
@@ -191,4 +192,27 @@ test('a scale-in that fits as it is does not make two full shards exchange slots
   data.bytes.fill(470 * MIB, first, first + 2);
   data.bytes.fill((620 * MIB) / (to - from + 1), from, to + 1);
   expect([...settle(cluster(3, 2, data), null, data.measure()).goals.keys()]).toEqual(['2']);
+});
+
+test('only the goals of a scale-in tell the targets to keep memory free', () => {
+  const data = new Data();
+  data.bytes.fill(0.1 * MIB);
+  const flagsOf = (shards: ReturnType<typeof cluster>) =>
+    new Set(
+      [...settle(shards, null, data.measure()).goals.values()]
+        .flat()
+        .map(({ isScaleIn }) => isScaleIn),
+    );
+  expect(flagsOf(cluster(3, 2, data))).toEqual(new Set([true]));
+  data.bytes.fill(0, 0, 8192);
+  const [first, ...others] = cluster(3, 3, data);
+  const empty = {
+    ...first,
+    name: 'new',
+    primary: first.primary && {
+      ...first.primary,
+      status: { ...first.primary.status, slots: [], memoryBytes: 0 },
+    },
+  };
+  expect(flagsOf([first, ...others, empty])).toEqual(new Set([undefined]));
 });

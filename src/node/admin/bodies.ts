@@ -243,7 +243,9 @@ export const membershipBody = parser(
   object({ change: word('add-learner', 'promote', 'remove'), memberId, ...planned }),
 );
 
-export const migrationsBody = parser(object({ to: list(object({ shard, slots }), MAX_MEMBERS) }));
+const goal = object({ shard, slots, isScaleIn: v.exactOptional(flag) });
+
+export const migrationsBody = parser(object({ to: list(goal, MAX_MEMBERS) }));
 
 export const archiveDataBody = parser(
   object({ memberId, reason: word('removed', 'lost-log', 'damaged'), ...planned }),

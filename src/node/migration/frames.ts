@@ -39,6 +39,8 @@ export interface Offer extends Named, Span {
   readonly libraries: Uint8Array;
   /** The source's stored scripts, under the same condition. Members below format level 6 omit and ignore this field. */
   readonly scripts: Uint8Array;
+  /** Selects the target's memory limit (import-memory.ts). Members of 0.2.0 omit and ignore this field. */
+  readonly isScaleIn: boolean;
 }
 
 export interface PieceFrame extends Named {
@@ -128,6 +130,7 @@ export function encodeFrame(frame: MigrationFrame): Uint8Array {
       writer.uint53(frame.epoch);
       writer.block(frame.libraries);
       writer.block(frame.scripts);
+      writer.uint8(frame.isScaleIn ? 1 : 0);
       break;
     case 'piece':
       writer.uint53(frame.piece);
@@ -180,7 +183,8 @@ export function decodeFrame(bytes: Uint8Array): MigrationFrame | null {
       const epoch = reader.uint53();
       const libraries = reader.block();
       const scripts = reader.left > 0 ? reader.block() : new Uint8Array(0);
-      return { type, ...name, ...span, epoch, libraries, scripts };
+      const isScaleIn = reader.left > 0 && reader.uint8() === 1;
+      return { type, ...name, ...span, epoch, libraries, scripts, isScaleIn };
     }
     case 'piece': {
       const piece = reader.uint53();

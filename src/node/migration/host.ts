@@ -61,12 +61,12 @@ export interface MigrationHost {
   readonly holdsSlots: boolean;
   /** True if there is free memory for more keys. */
   readonly hasCapacity: boolean;
-  /** True if the keys, including staged ones, are known to exceed the memory limit. */
-  readonly isOverLimit: boolean;
   /** True if the memory is nearly full, and the eviction policy permits evicting some key. */
   readonly isFullCache: boolean;
   /** The number of evicted keys so far. */
   readonly evictedKeys: number;
+  /** True if the keys, including staged ones, are known to exceed this share of the memory limit. */
+  exceeds(share: number): boolean;
   /** Proposes a ledger entry. Returns its log index, or 0 if proposals are not accepted now. */
   propose(payload: Uint8Array): number;
   /** Like {@link propose}, for a piece of imported keys. `payload` is copied. */

@@ -2,23 +2,23 @@
  * Keeps slot imports within the target's memory. The size of a slice is unknown until its keys have arrived, so an
  * import that exceeds the limit is dropped, and the source retries later.
  *
- * A cache that its clients keep full would never accept a slice. Imports may therefore evict keys once the shard
- * has stayed full and kept evicting for ten seconds.
+ * A scale-in never evicts keys, and leaves some memory for client writes. A scale-out is the remedy for a full cache,
+ * which would never accept a slice under that rule. Its imports may therefore evict keys if the shard has stayed full
+ * between two evictions that are at least ten seconds apart.
  */
 import type { MigrationHost } from './host.ts';
 
 /** Offers are refused for this multiple of the time that the dropped import took, because a retry logs its keys again. */
 const PAUSE_FACTOR = 4;
 const LONGEST_PAUSE_MS = 60_000;
+/** The control plane plans a scale-in for at most 90% of the limit. The difference allows for measurement errors. */
+const SCALE_IN_SHARE = 0.95;
 /** A shorter burst of evictions does not make a shard a full cache. */
 const EVICTING_MS = 10_000;
 /** An offer after this long belongs to another resharding. */
 const FORGET_MS = 60_000;
 
-type MemoryHost = Pick<
-  MigrationHost,
-  'evictedKeys' | 'hasCapacity' | 'isFullCache' | 'isOverLimit'
->;
+type MemoryHost = Pick<MigrationHost, 'evictedKeys' | 'exceeds' | 'hasCapacity' | 'isFullCache'>;
 
 export class ImportMemory {
   readonly #host: MemoryHost;
@@ -29,6 +29,8 @@ export class ImportMemory {
   /** The first offer that found new evictions since the shard became full; infinite for none. */
   #evictingSinceMs = Number.POSITIVE_INFINITY;
   #mayEvict = false;
+  /** From the last offer. An import that an earlier primary accepted gets the stricter limit. */
+  #isScaleIn = true;
 
   constructor(host: MemoryHost) {
     this.#host = host;
@@ -36,13 +38,15 @@ export class ImportMemory {
 
   /** True if the imports that are still copying keys must be dropped. */
   get overflows(): boolean {
-    return this.#host.isOverLimit && !(this.#mayEvict && this.#host.isFullCache);
+    if (this.#isScaleIn) return this.#host.exceeds(SCALE_IN_SHARE);
+    return this.#host.exceeds(1) && !(this.#mayEvict && this.#host.isFullCache);
   }
 
   /** Returns true if an offered import may start. A source repeats a refused offer every second. */
-  admits(nowMs: number): boolean {
+  admits(isScaleIn: boolean, nowMs: number): boolean {
     const { evictedKeys, hasCapacity, isFullCache } = this.#host;
-    if (!isFullCache || nowMs - this.#offeredMs > FORGET_MS) {
+    this.#isScaleIn = isScaleIn;
+    if (isScaleIn || !isFullCache || nowMs - this.#offeredMs > FORGET_MS) {
       this.#evictingSinceMs = Number.POSITIVE_INFINITY;
       this.#mayEvict = false;
     } else if (evictedKeys > this.#evictedKeys) {

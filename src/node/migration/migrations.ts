@@ -8,7 +8,7 @@
  * its target.
  */
 import { generationOf } from '#base/generation.ts';
-import type { MigrationStatus } from '#protocol/admin/wire.ts';
+import type { MigrationGoal, MigrationStatus } from '#protocol/admin/wire.ts';
 import { encodeMigrationEntry, type Span } from '#protocol/slots/entries.ts';
 import { decodeFrame } from './frames.ts';
 import type { MigrationHost } from './host.ts';
@@ -26,12 +26,6 @@ const PAUSE_MS = 1000;
 const LONGEST_WAIT_MS = 2000;
 /** A migration is assumed to continue with another slice for this long after a slice has ended. */
 const BETWEEN_SLICES_MS = 1000;
-
-export interface Goal {
-  readonly shard: string;
-  /** Inclusive ranges. */
-  readonly slots: readonly (readonly [number, number])[];
-}
 
 /** The delivery state of a decision that the target must acknowledge. */
 interface DecisionDelivery {
@@ -51,7 +45,7 @@ export class Migrations {
   active = false;
   readonly #host: MigrationHost;
   readonly #slotImports: SlotImports;
-  #goal: readonly Goal[] = [];
+  #goal: readonly MigrationGoal[] = [];
   #slotExport: SlotExport | null = null;
   #exportState = new ExportState();
   readonly #deliveries = new Map<number, DecisionDelivery>();
@@ -66,7 +60,7 @@ export class Migrations {
   }
 
   /** Replaces the goal. Slots that this shard does not own are ignored. */
-  setGoal(goal: readonly Goal[]): void {
+  setGoal(goal: readonly MigrationGoal[]): void {
     this.#goal = goal;
     this.active = true;
   }
@@ -291,7 +285,7 @@ export class Migrations {
   #nextSlice(): ExportSlice | null {
     const host = this.#host;
     const { keys } = host;
-    for (const { shard: to, slots } of this.#goal) {
+    for (const { shard: to, slots, isScaleIn = false } of this.#goal) {
       for (const [from, until] of slots) {
         let first = from;
         while (first <= until && !host.owns(first)) first++;
@@ -303,7 +297,7 @@ export class Migrations {
           if (count > SLICE_KEYS) break;
           last++;
         }
-        return { first, last, to };
+        return { first, last, to, isScaleIn };
       }
     }
     return null;

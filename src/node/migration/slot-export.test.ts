@@ -7,7 +7,7 @@ const NAME = { from: '0002', number: 1 } as const;
 test('while either shard is digesting, reads continue and the two-second timeout does not start', () => {
   let isDigested = true;
   const { host, apply, proposed } = testHost(true, { step: () => isDigested });
-  const slotExport = new SlotExport(host, { first: 0, last: 9, to: '0001' }, 0);
+  const slotExport = new SlotExport(host, { first: 0, last: 9, to: '0001', isScaleIn: false }, 0);
   slotExport.run(0);
   apply(proposed[0]);
   slotExport.run(0);
@@ -43,7 +43,7 @@ test.for([32_000, 1 << 20])(
     });
     const slotExport = new SlotExport(
       { ...host, maxEntryBytes },
-      { first: 0, last: 9, to: '0001' },
+      { first: 0, last: 9, to: '0001', isScaleIn: false },
       0,
     );
     slotExport.run(0);
@@ -68,7 +68,7 @@ test.each([
     const { host, apply, proposed, sent } = testHost(true);
     const slotExport = new SlotExport(
       { ...host, catalogLevel: 7 },
-      { first: 0, last: 9, to: '0001' },
+      { first: 0, last: 9, to: '0001', isScaleIn: false },
       0,
     );
     slotExport.run(0);

@@ -61,6 +61,7 @@ interface SentPiece {
 
 export interface ExportSlice extends Span {
   readonly to: string;
+  readonly isScaleIn: boolean;
 }
 
 /** The state that the slices of one migration share. */
@@ -162,6 +163,7 @@ export class SlotExport {
           last: this.slice.last,
           epoch: this.#host.ledger.leaving.get(this.number)?.epoch ?? 0,
           ...this.#host.codeFor(this.slice.to),
+          isScaleIn: this.slice.isScaleIn,
         });
         break;
       case 'copying':

@@ -61,7 +61,7 @@ interface Progress {
 export class SlotImports {
   readonly #host: MigrationHost;
   readonly #progress = new Map<string, Progress>();
-  readonly #memory: ImportMemory;
+  #memory: ImportMemory;
 
   constructor(host: MigrationHost) {
     this.#host = host;
@@ -77,6 +77,7 @@ export class SlotImports {
   /** Discards the volatile state after a leadership change. */
   forget(): void {
     this.#progress.clear();
+    this.#memory = new ImportMemory(this.#host);
   }
 
   /** True while a proposed import entry has not been applied. No checkpoint may be proposed after it. */
@@ -172,7 +173,8 @@ export class SlotImports {
     return progress;
   }
 
-  #offered({ from, number, first, last, epoch, libraries, scripts }: Offer, nowMs: number): void {
+  #offered(offer: Offer, nowMs: number): void {
+    const { from, number, first, last, epoch, libraries, scripts, isScaleIn } = offer;
     const { ledger, appliedIndex, checkpointIsDue, mayBegin } = this.#host;
     const name = importKey(from, number);
     const coming = ledger.coming.get(name);
@@ -190,7 +192,7 @@ export class SlotImports {
     let reason = '';
     if (ledger.retired) reason = 'the target shard is retired';
     else if (!mayBegin) reason = 'the target shard has members of an older version';
-    else if (!this.#memory.admits(nowMs)) reason = NO_MEMORY;
+    else if (!this.#memory.admits(isScaleIn, nowMs)) reason = NO_MEMORY;
     if (reason !== '') {
       this.#refuse(from, number, reason);
       return;

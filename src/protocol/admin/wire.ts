@@ -141,7 +141,15 @@ export interface MigrationStatus {
 
 /** PUT /v1/moves: all slots that a shard must migrate to other shards. Replaces the previous goal. */
 export interface MigrationRequest {
-  readonly to: readonly { readonly shard: string; readonly slots: readonly SlotRange[] }[];
+  readonly to: readonly MigrationGoal[];
+}
+
+/** The slots that a shard must migrate to one target shard. */
+export interface MigrationGoal {
+  readonly shard: string;
+  readonly slots: readonly SlotRange[];
+  /** True if shards are being removed. The target then keeps some memory free, and evicts no keys for the slots. */
+  readonly isScaleIn?: boolean;
 }
 
 /** GET /v1/slot-sizes: the memory usage of the keys in each slot. */

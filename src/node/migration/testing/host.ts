@@ -60,7 +60,7 @@ export function testHost(isSure: boolean, digesting: Digesting = { step: () => t
     holdsSlots: false,
     mayBegin: true,
     hasCapacity: true,
-    isOverLimit: false,
+    exceeds: () => false,
     isFullCache: false,
     evictedKeys: 0,
     isConfirmedLeader: () => isSure,

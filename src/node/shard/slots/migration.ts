@@ -171,8 +171,8 @@ export class SlotMigration implements MigrationHost {
     return this.keys.isWithin(dataLimitBytes + toleratedExcessBytes(this.keys));
   }
 
-  get isOverLimit(): boolean {
-    return this.keys.exceeds(this.#member.host.node.memory.dataLimitBytes);
+  exceeds(share: number): boolean {
+    return this.keys.exceeds(Math.floor(this.#member.host.node.memory.dataLimitBytes * share));
   }
 
   get isFullCache(): boolean {

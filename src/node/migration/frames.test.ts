@@ -1,0 +1,22 @@
+import { expect, test } from 'vitest';
+import { decodeFrame, encodeFrame } from './frames.ts';
+
+const OFFER = {
+  type: 'offer',
+  from: '0001',
+  number: 7,
+  first: 10,
+  last: 19,
+  epoch: 4,
+  libraries: Uint8Array.of(1),
+  scripts: Uint8Array.of(2, 3),
+} as const;
+
+test.each([true, false])('an offer carries isScaleIn=%s', (isScaleIn) => {
+  expect(decodeFrame(encodeFrame({ ...OFFER, isScaleIn }))).toEqual({ ...OFFER, isScaleIn });
+});
+
+test('an offer of 0.2.0, which ends after the scripts, is not a scale-in', () => {
+  const bytes = encodeFrame({ ...OFFER, isScaleIn: true }).slice(0, -1);
+  expect(decodeFrame(bytes)).toEqual({ ...OFFER, isScaleIn: false });
+});
