@@ -1,5 +1,6 @@
 /** Applies the rules of data tiering to a cluster on Kubernetes. Pure. */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import { LABELS } from '#api/names.ts';
 import { formatBytes, parseQuantity } from '#api/schema/quantity.ts';
 import { truncatedList } from '#api/truncated-list.ts';
 import { type KubeObject, listAt } from '#kube/object.ts';
@@ -79,13 +80,15 @@ export function whyCapacityForbids(
   return `the wider address unit can enlarge the data of a shard to ${Math.ceil(grownBytes / 2 ** 30)}Gi; raise dataTiering.capacity too, or add shards`;
 }
 
-/** Returns the capacity in the members' arguments, or null if there is no member. Used if the status was lost. */
+/** Returns the capacity in the members' arguments, or null if there is no data member. Used without a status. */
 function liveCapacity(sets: readonly KubeObject[]): number | null {
-  const capacities = sets.map((set) => {
+  // Log members look the same with and without data tiering, and may be the first of a new cluster to appear.
+  const dataSets = sets.filter(({ metadata }) => metadata.labels?.[LABELS.component] === 'data');
+  const capacities = dataSets.map((set) => {
     const args = listAt(containerOf(set), 'args');
     if (!args.includes('--max-resident-bytes')) return 0;
     const parsed = OPTIONS.maxmemory.parse(String(args[args.indexOf('--maxmemory') + 1]));
     return 'value' in parsed ? parsed.value : 0;
   });
-  return sets.length === 0 ? null : Math.max(...capacities);
+  return dataSets.length === 0 ? null : Math.max(...capacities);
 }
