@@ -147,7 +147,8 @@ export class Holdfast implements System, Administration {
   async recover(isLast: boolean): Promise<void> {
     const healedMs = Date.now();
     await this.#untilHealthy();
-    if (isLast && this.#options.options.upgrade) await this.#finishUpgrade();
+    if (this.#options.options.upgrade && (isLast || this.#waitsForUpgrade))
+      await this.#finishUpgrade();
     await this.#untilChangesApply();
     await this.#untilReplicated(healedMs);
     await this.#apply({ active: this.#desired.offered });
@@ -274,11 +275,20 @@ export class Holdfast implements System, Administration {
     await this.#main.follow(define(this.#options.folder, 'main', this.#desired));
   }
 
+  /** True if resharding cannot end before the upgrade does, because an upgraded shard sends slots to an older one. */
+  get #waitsForUpgrade(): boolean {
+    const { changing = [] } = this.#main.observation ?? {};
+    const isRefused = changing.some((change) => change.includes('members of an older version'));
+    return isRefused && this.#members.outdated.length > 0;
+  }
+
   #untilHealthy(): Promise<void> {
     return eventually('all members to be ready and resharding to end', async () => {
       await Promise.all(this.#clusters.map((cluster) => cluster.refresh()));
       const reasons = this.#clusters.flatMap(({ observation: seen }) =>
-        seen === null ? 'no status' : [...seen.missing, ...seen.changing, seen.refused],
+        seen === null
+          ? 'no status'
+          : [...seen.missing, ...(this.#waitsForUpgrade ? [] : seen.changing), seen.refused],
       );
       return reasons.filter((reason) => reason !== '').join('; ');
     });
