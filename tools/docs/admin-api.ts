@@ -22,7 +22,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'POST /v1/recover':
     'Forces a shard that has permanently lost its majority to continue with this member. Responds when the member is the leader.',
   'PUT /v1/moves':
-    'Sets the slots that the primary migrates to each target shard. The request does not survive a failover, so the operator repeats it.',
+    'Sets the slots that the primary migrates to each target shard, and whether that is a scale-in. The request does not survive a failover, so the operator repeats it.',
   'GET /v1/slot-sizes':
     'Returns the memory that the keys of each slot use. Responds with 202 and the progress until the measurement is complete. A new number in the query parameter `survey` starts a new measurement.',
   'POST /v1/retire':
