@@ -7,7 +7,7 @@ import { type Evidence, whyUnsafe } from '#control/safety/gate.ts';
 import { sendAction } from '#control/shards/send.ts';
 import { planResharding } from '#control/topology/resharding.ts';
 import type { ShardView } from '#control/topology/shard.ts';
-import { divide, nextSurvey } from '#control/topology/slot-assignment.ts';
+import { divide, nextSurvey } from '#control/topology/assignment/slot-assignment.ts';
 import type { Archiving } from './backups/archiving.ts';
 import type { ClusterFiles } from './files.ts';
 import { markShard } from './records.ts';

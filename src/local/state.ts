@@ -11,7 +11,7 @@ import type { Settings } from '#protocol/admin/wire.ts';
 import type { BackupTask } from '#protocol/backup/task.ts';
 import { capacityBytesOf } from '#control/resources/memory.ts';
 import type { Member } from '#control/topology/members.ts';
-import type { SlotAssignment } from '#control/topology/slot-assignment.ts';
+import type { SlotAssignment } from '#control/topology/assignment/slot-assignment.ts';
 import { type ClusterFiles, clusterFiles, DamagedFileError, readJson, writeFile } from './files.ts';
 import { ManifestError } from './manifest/manifest.ts';
 import {

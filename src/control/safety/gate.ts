@@ -5,7 +5,7 @@
 import { truncatedList } from '#api/truncated-list.ts';
 import { unreachable } from '#base/invariant.ts';
 import { SLOT_COUNT, parseSlotRange } from '#base/slot.ts';
-import { countSlots } from '#control/topology/balance.ts';
+import { countSlots } from '#control/topology/assignment/balance.ts';
 import type { Member } from '#control/topology/members.ts';
 import { leaderAmong, memberTransitions } from '#control/topology/membership.ts';
 import { primaryOf, reportsEmptyVolume } from '#control/topology/shard.ts';

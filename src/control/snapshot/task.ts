@@ -10,7 +10,7 @@ import type { Parsed } from '#api/schema/parse.ts';
 import type { BackupTask, CopyTask } from '#protocol/backup/task.ts';
 import type { ShardStatus } from '#api/memorycluster-status.ts';
 import { parseSlotRange, SLOT_COUNT } from '#base/slot.ts';
-import { countSlots } from '#control/topology/balance.ts';
+import { countSlots } from '#control/topology/assignment/balance.ts';
 import { clusterAccess, podSettings } from '#control/resources/backup-job.ts';
 import { accessTo, withIdentity } from '#control/resources/backup-location.ts';
 import { identitiesOf, type Locations } from '#control/resources/backup-pod.ts';

@@ -4,7 +4,7 @@ import { SLOT_COUNT } from '#base/slot.ts';
 import { SEED } from '#base/testing/seeds.ts';
 import type { MemberStatus, MigrationStatus } from '#protocol/admin/wire.ts';
 import { type MigratingShard, ownersOf, planResharding, unownedSlots } from './resharding.ts';
-import { divide } from './slot-assignment.ts';
+import { divide } from './assignment/slot-assignment.ts';
 import { equalSlotRanges } from './slots.ts';
 
 const STILL: MigrationStatus = { slotsToGo: 0, moving: null, importing: 0, lastFailure: null };

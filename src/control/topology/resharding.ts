@@ -5,9 +5,15 @@
  */
 import type { MigrationGoal, MigrationStatus } from '#protocol/admin/wire.ts';
 import { parseSlotRange, SLOT_COUNT } from '#base/slot.ts';
-import { balance, countSlots, type SlotTransfer, type Owner, slotsToMigrate } from './balance.ts';
+import {
+  balance,
+  countSlots,
+  type SlotTransfer,
+  type Owner,
+  slotsToMigrate,
+} from './assignment/balance.ts';
 import { roomBytesOf, totalBytes } from './capacity.ts';
-import { checkScaleIn } from './scale-in.ts';
+import { checkScaleIn } from './assignment/scale-in.ts';
 import type { SeenMember, ShardView } from './shard.ts';
 import {
   type SlotAssignment,
@@ -15,7 +21,7 @@ import {
   nextSurvey,
   transfersTowards,
   isFor,
-} from './slot-assignment.ts';
+} from './assignment/slot-assignment.ts';
 import type { SlotRange } from './slots.ts';
 
 export type MigratingShard = Pick<ShardView, 'name' | 'members' | 'primary' | 'serves' | 'leaving'>;

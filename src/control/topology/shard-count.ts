@@ -4,7 +4,7 @@
  */
 import { truncatedList } from '#api/truncated-list.ts';
 import { parseSlotRange } from '#base/slot.ts';
-import { countSlots } from './balance.ts';
+import { countSlots } from './assignment/balance.ts';
 import { whyTooFew } from './capacity.ts';
 import { FOLLOWING_PAUSE } from './following/inputs.ts';
 import type { Member, Shape } from './members.ts';

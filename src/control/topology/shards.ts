@@ -8,7 +8,7 @@
  */
 import type { BootstrapRecord } from '#protocol/admin/wire.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import { countSlots } from './balance.ts';
+import { countSlots } from './assignment/balance.ts';
 import { shardName, shardNames, shardNumber } from './members.ts';
 import { equalSlotRanges, type SlotRange } from './slots.ts';
 

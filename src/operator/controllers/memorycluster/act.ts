@@ -30,7 +30,7 @@ import type { ClusterContext, Manifest } from '#control/resources/manifest.ts';
 import type { CommandRun } from '#control/shards/actions.ts';
 import { resultText } from '#control/shards/commands.ts';
 import { sendAction } from '#control/shards/send.ts';
-import { divide } from '#control/topology/slot-assignment.ts';
+import { divide } from '#control/topology/assignment/slot-assignment.ts';
 import type { Action, CertificateAction, MemberRequest, RetireRecordedShard } from './actions.ts';
 import { phaseOf } from './actions.ts';
 import type { CompanionObjects } from './companions/objects.ts';

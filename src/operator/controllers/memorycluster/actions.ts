@@ -10,7 +10,7 @@ import type { BackupJobRequest } from '#control/resources/backup-job.ts';
 import type { Manifest } from '#control/resources/manifest.ts';
 import type { PlaceholderInputs, PodResources } from './scheduling/placeholder-pod.ts';
 import type { ReplicatorRequest } from '#control/resources/replicator.ts';
-import type { Owner } from '#control/topology/balance.ts';
+import type { Owner } from '#control/topology/assignment/balance.ts';
 import type { PutPeers, RetireShard, ShardAction } from '#control/shards/actions.ts';
 import type { EventInput } from '#control/status/event.ts';
 import type { CaName, SignerStep } from './observed.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { MigrationStatus } from '#protocol/admin/wire.ts';
-import type { SlotTransfer } from '#control/topology/balance.ts';
+import type { SlotTransfer } from '#control/topology/assignment/balance.ts';
 import type { Observed, SnapshotSummary } from './observed.ts';
 import { plan } from './plan.ts';
 import {

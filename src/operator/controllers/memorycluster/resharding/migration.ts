@@ -14,7 +14,7 @@ import { SLOTS_WAIT } from '#operator/controllers/memorycluster/rollout/exclusio
 import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
 import { primaryHost } from '#control/resources/services.ts';
 import { type ReshardingProgress, reshardingProgress } from '#control/status/shards.ts';
-import { nextSurvey } from '#control/topology/slot-assignment.ts';
+import { nextSurvey } from '#control/topology/assignment/slot-assignment.ts';
 import { assignmentConfigMap, storedAssignment } from './slot-assignment.ts';
 
 export function migrationActions(

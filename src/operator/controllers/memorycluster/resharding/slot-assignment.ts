@@ -8,7 +8,7 @@ import { stringAt } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import type { ClusterContext, Manifest } from '#control/resources/manifest.ts';
 import { ownedMetadata } from '#control/resources/manifest.ts';
-import type { SlotAssignment } from '#control/topology/slot-assignment.ts';
+import type { SlotAssignment } from '#control/topology/assignment/slot-assignment.ts';
 
 const KEY = 'slots.json';
 

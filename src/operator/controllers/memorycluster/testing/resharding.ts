@@ -20,9 +20,9 @@ import {
   serving,
   withApplied,
 } from './observations.ts';
-import { countSlots, type SlotTransfer } from '#control/topology/balance.ts';
+import { countSlots, type SlotTransfer } from '#control/topology/assignment/balance.ts';
 import { totalBytes } from '#control/topology/capacity.ts';
-import { divide } from '#control/topology/slot-assignment.ts';
+import { divide } from '#control/topology/assignment/slot-assignment.ts';
 import { slotRangeText, type SlotRange } from '#control/topology/slots.ts';
 import { assignmentConfigMap } from '#operator/controllers/memorycluster/resharding/slot-assignment.ts';
 

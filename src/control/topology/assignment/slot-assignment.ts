@@ -17,7 +17,7 @@ import {
   type Owner,
   ownerTable,
 } from './balance.ts';
-import type { SlotRange } from './slots.ts';
+import type { SlotRange } from '#control/topology/slots.ts';
 
 export interface SlotAssignment {
   /** The slots of each remaining shard, by shard name. */

@@ -9,7 +9,7 @@ import {
   usableBytes,
   whyTooUneven,
   whyTooUnevenForIneligible,
-} from './capacity.ts';
+} from '#control/topology/capacity.ts';
 import type { AssignedSizes } from './slot-assignment.ts';
 
 type Transfers = ReadonlyMap<string, readonly SlotTransfer[]>;

@@ -3,9 +3,9 @@ import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { SEED } from '#base/testing/seeds.ts';
 import type { MemberStatus } from '#protocol/admin/wire.ts';
-import { type MigratingShard, planResharding } from './resharding.ts';
+import { type MigratingShard, planResharding } from '#control/topology/resharding.ts';
 import { divide, type Measurement, type SlotAssignment } from './slot-assignment.ts';
-import { equalSlotRanges, type SlotRange } from './slots.ts';
+import { equalSlotRanges, type SlotRange } from '#control/topology/slots.ts';
 
 const MIB = 2 ** 20;
 const LIMIT = 1000 * MIB;

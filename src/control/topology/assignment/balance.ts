@@ -6,7 +6,7 @@
  * differ by at most one; given a choice, a shard gets slots adjacent to its own, which keeps ranges few.
  */
 import { SLOT_COUNT } from '#base/slot.ts';
-import type { SlotRange } from './slots.ts';
+import type { SlotRange } from '#control/topology/slots.ts';
 
 /** A shard and the slots that it owns according to its log, in any order. */
 export interface Owner {

@@ -3,7 +3,7 @@ import { Prng } from '#base/prng.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { SEED } from '#base/testing/seeds.ts';
 import { balance, countSlots, type Owner, slotsToMigrate } from './balance.ts';
-import { equalSlotRanges, type SlotRange } from './slots.ts';
+import { equalSlotRanges, type SlotRange } from '#control/topology/slots.ts';
 
 function formed(count: number): Owner[] {
   return equalSlotRanges(count).map((range, at) => ({

@@ -4,7 +4,7 @@ import { SLOT_COUNT } from '#base/slot.ts';
 import { SEED } from '#base/testing/seeds.ts';
 import { countSlots, type Owner, slotsToMigrate } from './balance.ts';
 import { type SlotAssignment, divide, transfersTowards, isFor } from './slot-assignment.ts';
-import { equalSlotRanges } from './slots.ts';
+import { equalSlotRanges } from '#control/topology/slots.ts';
 
 const MIB = 2 ** 20;
 
