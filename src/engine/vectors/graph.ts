@@ -14,6 +14,9 @@ import { PagedStack } from './paged-array.ts';
 const EXTRA_NODE_BYTES = 32;
 const DOC_BYTES = 12;
 
+/** Returns the fraction of an item's memory that counts for one of the documents that share it. */
+export type Share = (id: number, documents: number) => number;
+
 export class Graph {
   readonly memory: IndexMemory;
   readonly options: VectorOptions;
@@ -53,6 +56,15 @@ export class Graph {
   get memoryBytes(): number {
     const { memory, docs } = this;
     return memory.overheadBytes + docs.nodeCount * this.#nodeBytes + docs.size * DOC_BYTES;
+  }
+
+  /** The part of {@link memoryBytes} that one document takes. Documents with equal vectors share a node. */
+  bytesOf(doc: number, share: Share): number {
+    const { memory, docs } = this;
+    const node = docs.nodeOf(doc);
+    if (node === 0) return 0;
+    const nodeBytes = this.#nodeBytes * share(node, docs.size / docs.nodeCount);
+    return DOC_BYTES + nodeBytes + memory.overheadBytes * share(0, docs.size);
   }
 
   /** The memory of the nodes without documents. */

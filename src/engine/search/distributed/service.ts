@@ -1,6 +1,8 @@
 /** Assembles search on one member, and runs its background work: indexing, jobs and the spreading of the catalog. */
+import type { Steps } from '#base/steps.ts';
 import { installCatalog } from '#storage/keyspace/index-catalog.ts';
 import { type Catalog, storedCatalog } from '#engine/search/catalog/catalog.ts';
+import type { SlotMeasurement } from '#engine/search/index/slot-sizes.ts';
 import { Coordinator } from './coordinator.ts';
 import type { SearchHost } from './host.ts';
 import { Job, type Task } from './job.ts';
@@ -69,6 +71,18 @@ export class SearchService {
   get isBuildingIndexes(): boolean {
     this.#indexes.currentCatalog();
     return this.#indexes.all?.isBuilding ?? false;
+  }
+
+  /** Some index is new, or has not caught up with slots that arrived or left. */
+  get isBackfilling(): boolean {
+    return this.#indexes.all?.isBackfilling ?? false;
+  }
+
+  /** Measures the index memory of slots. Returns false if an index is incomplete for them. */
+  *measureSlots(measurement: SlotMeasurement): Steps<boolean> {
+    this.#indexes.currentCatalog();
+    const indexes = this.#indexes.all;
+    return indexes === null || (yield* indexes.measureSlots(measurement));
   }
 
   /** See {@link ReadGuard.holdsSlots}. */

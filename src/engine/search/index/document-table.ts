@@ -6,6 +6,7 @@ import { BYTE_SHIFT, CHUNK_SHIFT, UNIT_MASK } from '#storage/data/address.ts';
 import type { Arena } from '#storage/data/arena.ts';
 import { ROOT_BYTES, Table } from '#storage/data/table.ts';
 import { clientNameStart } from '#storage/keyspace/databases.ts';
+import { INDEX_BYTES } from '#storage/keyspace/memory/memory-use.ts';
 import { setWordAt, WORD_BYTES, wordAt } from './blocks.ts';
 
 export const NO_DOC = -1;
@@ -70,6 +71,11 @@ export class DocumentTable {
   /** The memory in use outside the arena. */
   get rowBytes(): number {
     return this.#table.size(this.#root) * ROW_WORDS * WORD_BYTES;
+  }
+
+  /** Returns the memory of a document's name and row. */
+  bytesOf(doc: number): number {
+    return this.#arena.capacity(this.#get(doc, ENTRY)) + INDEX_BYTES + ROW_WORDS * WORD_BYTES;
   }
 
   find(

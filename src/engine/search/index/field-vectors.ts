@@ -5,6 +5,7 @@
 import type { Steps } from '#base/steps.ts';
 import type { StepBudget } from '#engine/search/limits.ts';
 import { DocLists, NO_DOC } from '#engine/vectors/doc-lists.ts';
+import type { Share } from '#engine/vectors/graph.ts';
 import { PagedStack } from '#engine/vectors/paged-array.ts';
 import type { VectorIndex } from '#engine/vectors/vector-index.ts';
 import { DocSet } from './doc-set.ts';
@@ -20,6 +21,10 @@ export class FieldVectors {
 
   get memoryBytes(): number {
     return this.index.memoryBytes;
+  }
+
+  bytesOf(doc: number, share: Share): number {
+    return this.index.graph?.bytesOf(doc, share) ?? 0;
   }
 
   /** Replaces the vectors of a document. Returns false if memory runs out. */
@@ -52,6 +57,12 @@ export class MultiValueVectors extends FieldVectors {
 
   override get memoryBytes(): number {
     return super.memoryBytes + this.#lists.size * ENTRY_BYTES;
+  }
+
+  override bytesOf(doc: number, share: Share): number {
+    let bytes = 0;
+    for (const entry of this.#entriesOfDoc(doc)) bytes += ENTRY_BYTES + super.bytesOf(entry, share);
+    return bytes;
   }
 
   override set(doc: number, vectors: readonly Float32Array[]): boolean {

@@ -1,5 +1,6 @@
 /** Holds the search indexes of one data member and passes key changes to them. They cover logical database 0. */
 import type { ByteRange } from '#base/byte-range.ts';
+import type { Steps } from '#base/steps.ts';
 import { MAX_CHUNKS } from '#storage/data/address.ts';
 import { Arena } from '#storage/data/arena.ts';
 import { fitsBackfill } from '#storage/keyspace/index-catalog.ts';
@@ -11,6 +12,7 @@ import type { SearchLimits } from '#engine/search/limits.ts';
 import type { VectorStore } from '#engine/vectors/store.ts';
 import type { IndexDefinition } from './contents.ts';
 import { type IndexEnvironment, SearchIndex } from './search-index.ts';
+import type { SlotMeasurement } from './slot-sizes.ts';
 
 export class Indexes implements KeyObserver {
   readonly #environment: IndexEnvironment;
@@ -45,6 +47,18 @@ export class Indexes implements KeyObserver {
 
   get isBuilding(): boolean {
     return this.#indexes.some((index) => index.isInFirstBackfill);
+  }
+
+  get isBackfilling(): boolean {
+    return this.#indexes.some((index) => index.isBackfilling);
+  }
+
+  /** See {@link SearchIndex.measureSlots}. */
+  *measureSlots(measurement: SlotMeasurement): Steps<boolean> {
+    let isComplete = true;
+    for (const index of this.#indexes)
+      if (!(yield* index.measureSlots(measurement))) isComplete = false;
+    return isComplete;
   }
 
   /** True if a write to this stored name should wait for a backlogged index. */

@@ -15,6 +15,7 @@ import { IndexContents, type IndexDefinition } from './contents.ts';
 import { DocumentKeys, type KeyBatches } from './document-keys.ts';
 import { DOC_FLAG, NO_DOC } from './document-table.ts';
 import { Indexer } from './indexer.ts';
+import { measureSlots, type SlotMeasurement } from './slot-sizes.ts';
 
 /** Writes are throttled above this many dirty keys, which bounds the time that a query spends catching up. */
 const MAX_PENDING_KEYS = 4096;
@@ -118,6 +119,10 @@ export class SearchIndex {
     return this.#indexer?.backfill.completedPasses === 0;
   }
 
+  get isBackfilling(): boolean {
+    return (this.#indexer?.backfill.pendingPasses ?? 0) > 0;
+  }
+
   /** The memory that {@link rebuild} would return. It does not count toward `maxmemory`. */
   get unusedBytes(): number {
     return this.#indexer?.contents.unusedBytes ?? 0;
@@ -211,6 +216,19 @@ export class SearchIndex {
       this.#refuseIfDropped();
       yield batch;
     }
+  }
+
+  /** Returns false if some documents of the slots were not measured, because the index is incomplete. */
+  *measureSlots(measurement: SlotMeasurement): Steps<boolean> {
+    const indexer = this.#indexer;
+    if (indexer === null) return false;
+    const steps = measureSlots(indexer, this.#environment.keyspace.indexSource, measurement);
+    while (this.#indexer === indexer) {
+      const step = steps.next();
+      if (step.done) return step.value;
+      yield;
+    }
+    return false;
   }
 
   statistics(): IndexStatistics {

@@ -11,6 +11,7 @@
  */
 import type { Arena } from '#storage/data/arena.ts';
 import { ScoreTree } from '#storage/data/sorted-set/score-tree.ts';
+import type { Share } from '#engine/vectors/graph.ts';
 import { setWordAt, WORD_BYTES, wordAt, wordsAt } from './blocks.ts';
 import { Dictionary, type TermValue } from './dictionary.ts';
 import type { DocumentTable } from './document-table.ts';
@@ -62,6 +63,21 @@ export class TermIndex {
     const block = this.#documents.termsOf(doc);
     const at = this.#findPosting(block, term);
     return at < 0 ? 0 : wordAt(this.#arena, block, at + FREQUENCY);
+  }
+
+  /** Returns the memory of a document's forward block, postings and terms. */
+  bytesOf(doc: number, share: Share): number {
+    const { terms, dictionaries } = this;
+    const arena = this.#arena;
+    const block = this.#documents.termsOf(doc);
+    if (block === 0) return 0;
+    let bytes = arena.capacity(block);
+    const end = wordAt(arena, block, dictionaries.length + 1);
+    for (let at = wordAt(arena, block, dictionaries.length); at < end; at += POSTING_WORDS) {
+      const term = wordAt(arena, block, at);
+      bytes += terms.bytesPerDoc(term) + terms.bytesOf(term) * share(term, terms.count(term));
+    }
+    return bytes;
   }
 
   /** Sets the terms of a document that has none. Returns their number. */

@@ -16,6 +16,8 @@ const DICTIONARY = 3;
 const COUNT = 4;
 const POSTINGS = 5;
 export const TERM_HEADER_BYTES = 24;
+/** A term's share of its dictionary's tree, whose nodes are at least half full. */
+const TREE_BYTES = 24;
 
 export class Terms {
   readonly #arena: Arena;
@@ -40,6 +42,17 @@ export class Terms {
   /** Returns the number of documents that contain the term. */
   count(term: number): number {
     return wordAt(this.#arena, term, COUNT);
+  }
+
+  /** Returns the memory of a term without its posting list. */
+  bytesOf(term: number): number {
+    return this.#arena.capacity(term) + TREE_BYTES;
+  }
+
+  /** Returns the memory of the posting list for each of its documents. */
+  bytesPerDoc(term: number): number {
+    const count = this.count(term);
+    return count === 1 ? 0 : this.#arena.capacity(wordAt(this.#arena, term, POSTINGS)) / count;
   }
 
   dictionary(term: number): number {

@@ -1,6 +1,7 @@
 /** Groups the vector indexes of the VECTOR fields of one index. */
 import { IndexingError } from '#engine/search/documents/document-reader.ts';
 import type { IndexSchema, VectorField } from '#engine/search/schema/schema.ts';
+import type { Share } from '#engine/vectors/graph.ts';
 import type { VectorStore } from '#engine/vectors/store.ts';
 import type { VectorIndex } from '#engine/vectors/vector-index.ts';
 import { FieldVectors, MultiValueVectors } from './field-vectors.ts';
@@ -33,6 +34,11 @@ export class VectorFields {
     let bytes = 0;
     for (const vectors of this.#vectors) bytes += vectors.memoryBytes;
     return bytes;
+  }
+
+  /** @param shares one for each of {@link indexes}. */
+  bytesOf(doc: number, shares: readonly Share[]): number {
+    return this.#vectors.reduce((sum, vectors, i) => sum + vectors.bytesOf(doc, shares[i]), 0);
   }
 
   get unusedBytes(): number {
