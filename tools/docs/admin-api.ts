@@ -24,7 +24,7 @@ const DESCRIPTIONS: Readonly<Record<string, string>> = {
   'PUT /v1/moves':
     'Sets the slots that the primary migrates to each target shard, and whether that is a scale-in. The request does not survive a failover, so the operator repeats it.',
   'GET /v1/slot-sizes':
-    'Returns the memory that the keys of each slot use. Responds with 202 and the progress until the measurement is complete. A new number in the query parameter `survey` starts a new measurement.',
+    'Returns the memory that the keys of each slot use, including search indexes. Responds with 202 and the progress until the measurement is complete. A new number in the query parameter `survey` starts a new measurement.',
   'POST /v1/retire':
     'Retires a shard that has no slots. It stops accepting slots, and the other shards learn that it is gone.',
   'PUT /v1/peers': 'Gives the member the current addresses of the members of the cluster.',

@@ -2,6 +2,9 @@
 import type { NodeClient } from './client.ts';
 import { NodeClientError } from './errors.ts';
 
+/** Members of 0.2.0 omit search indexes. Their memory is then divided among the slots in proportion to the keys. */
+const MAX_UNEXPLAINED = 1.1;
+
 export interface SlotSurvey {
   readonly survey: number;
   /** Bytes for each slot; null if a member's version cannot report them. */
@@ -30,10 +33,11 @@ export async function surveySlots(
     if (answer === null || answer === 'unknown') return null;
     bytes ??= new Float64Array(answer.bytes.length);
     taken += answer.memoryBytes;
-    for (const [slot, size] of answer.bytes.entries()) {
-      bytes[slot] += size;
-      sum += size;
-    }
+    const measured = answer.bytes.reduce((total, size) => total + size, 0);
+    const ratio = answer.memoryBytes / measured;
+    const factor = measured > 0 && ratio > MAX_UNEXPLAINED ? ratio : 1;
+    for (const [slot, size] of answer.bytes.entries()) bytes[slot] += Math.round(size * factor);
+    sum += measured;
   }
   const errorPercentage = taken === 0 ? 0 : Math.round((Math.abs(sum - taken) / taken) * 100);
   return { survey, bytes, memoryBytes: taken, errorPercentage };

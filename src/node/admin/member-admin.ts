@@ -324,7 +324,9 @@ export class MemberAdmin implements AdminHandler {
     const { member } = this.#node;
     if (member === null) return Promise.resolve({ refusal: NOT_FORMED });
     if (member.state !== 'primary') return Promise.resolve(notPrimary(member));
-    this.#survey ??= new SlotSurvey(member.keyspace, () => this.#node.monotonicMs());
+    this.#survey ??= new SlotSurvey(member.keyspace, member.host.search, () =>
+      this.#node.monotonicMs(),
+    );
     const key = JSON.stringify([survey, member.ownership.ranges]);
     return Promise.resolve({ ok: this.#survey.ask(key) });
   }

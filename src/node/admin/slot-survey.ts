@@ -1,10 +1,11 @@
 /**
- * Measures the memory that each slot uses, for a caller that polls until the result is ready. It scans all keys in
- * short steps with pauses in between, so that commands are not delayed. The result is cached for ten minutes, so that
- * the caller can wait for slower shards. A poll starts a new scan earlier if the caller requests one, slots have
- * migrated or the data has grown, because a scale-in relies on the sizes.
+ * Measures the memory of each slot's keys and index entries, for a caller that polls until the result is ready. It
+ * scans all keys in short steps with pauses in between, so that commands are not delayed. The result is cached for ten
+ * minutes, so that the caller can wait for slower shards. A poll starts a new scan earlier if the caller requests one,
+ * slots have migrated or the data has grown, because a scale-in relies on the sizes.
  */
 import { setTimeout as pause } from 'node:timers/promises';
+import { SLOT_COUNT } from '#base/slot.ts';
 import type { Member } from '#node/shard/member.ts';
 import type { SlotSizes } from '#protocol/admin/wire.ts';
 import type { SlotSizesProgress } from './handler.ts';
@@ -17,15 +18,18 @@ const FRESH_MS = 600_000;
 const MAX_GROWTH = 1.1;
 
 type Measured = Pick<Member['keyspace'], 'measureSlots' | 'memoryBytes'>;
+type MeasuredIndexes = Pick<Member['host']['search'], 'measureSlots'>;
 
 export class SlotSurvey {
   readonly #keyspace: Measured;
+  readonly #indexes: MeasuredIndexes;
   readonly #monotonicMs: () => number;
   #running: ReturnType<Measured['measureSlots']> | null = null;
   #result: (SlotSizes & { readonly atMs: number; readonly key: string }) | null = null;
 
-  constructor(keyspace: Measured, monotonicMs: () => number) {
+  constructor(keyspace: Measured, indexes: MeasuredIndexes, monotonicMs: () => number) {
     this.#keyspace = keyspace;
+    this.#indexes = indexes;
     this.#monotonicMs = monotonicMs;
   }
 
@@ -51,14 +55,23 @@ export class SlotSurvey {
   }
 
   async #run(sizes: ReturnType<Measured['measureSlots']>, key: string): Promise<void> {
+    const indexSteps = this.#indexes.measureSlots({
+      first: 0,
+      last: SLOT_COUNT - 1,
+      shared: 'divided',
+      add: (slot, bytes) => {
+        sizes.bytes[slot] += bytes;
+      },
+    });
     for (;;) {
       const startMs = this.#monotonicMs();
-      if (sizes.step(KEYS_IN_A_STEP)) break;
+      if (sizes.step(KEYS_IN_A_STEP) && indexSteps.next().done === true) break;
       const restMs = Math.ceil((this.#monotonicMs() - startMs) * REST);
       await pause(restMs, undefined, { ref: false });
     }
     const { memoryBytes } = this.#keyspace;
-    this.#result = { bytes: [...sizes.bytes], memoryBytes, atMs: this.#monotonicMs(), key };
+    const bytes = Array.from(sizes.bytes, Math.round);
+    this.#result = { bytes, memoryBytes, atMs: this.#monotonicMs(), key };
     this.#running = null;
   }
 }

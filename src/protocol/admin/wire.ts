@@ -152,7 +152,7 @@ export interface MigrationGoal {
   readonly isScaleIn?: boolean;
 }
 
-/** GET /v1/slot-sizes: the memory usage of the keys in each slot. */
+/** GET /v1/slot-sizes: the memory usage of each slot's keys and, after 0.2.0, their index entries. */
 export interface SlotSizes {
   /** Bytes for each of the 16384 slots, in slot order. */
   readonly bytes: readonly number[];
