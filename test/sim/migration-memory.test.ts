@@ -17,13 +17,7 @@ const NEARLY_ALL_KEYS = 198;
 const [SOURCE, TARGET] = ['{k}', '{a}'];
 const SLOT = slotOfKey(utf8(SOURCE), 0, SOURCE.length);
 
-function setUp(
-  seed: number,
-  policy: string,
-  sourceKeys: number,
-  targetKeys: number,
-  isScaleIn = false,
-) {
+function startCluster(seed: number, policy: string) {
   const cluster = new SimCluster([[[0, 8191]], [[8192, 16383]]], {
     seed,
     limits: { maxmemoryBytes: LIMIT_BYTES },
@@ -38,7 +32,17 @@ function setUp(
   const [source, target] = cluster.shards.map(({ primary }) => primary?.member ?? null);
   invariant(source !== null && target !== null, 'both shards have a primary');
   expect(target.host.settings.get('maxmemory-policy')).toBe(policy);
-  const client = new ClusterClient(cluster);
+  return { cluster, client: new ClusterClient(cluster), source, target };
+}
+
+function setUp(
+  seed: number,
+  policy: string,
+  sourceKeys: number,
+  targetKeys: number,
+  isScaleIn = false,
+) {
+  const { cluster, client, source, target } = startCluster(seed, policy);
   const keysOf = (tag: string, count: number) => Array.from({ length: count }, (_, i) => tag + i);
   const [moving, staying] = [keysOf(SOURCE, sourceKeys), keysOf(TARGET, targetKeys)];
   for (const key of [...moving, ...staying]) client.ask('SET', key, VALUE);
@@ -140,6 +144,51 @@ test.each([true, false])(
     expect(target.keyspace.memoryBytes > LIMIT_BYTES * 0.95).toBe(!isScaleIn);
     client.ask('DEL', ...staying.slice(0, 20));
     expect(cluster.world.runUntilDone(hasMoved, 70_000)).toBe(true);
+    expect(target.keyspace.statistics.evicted).toBe(0);
+  },
+);
+
+test.each([
+  ['allkeys-lru', true, 1],
+  ['allkeys-lru', false, 1],
+  ['allkeys-lru', true, 12],
+  ['noeviction', true, 12],
+])(
+  `with %s and isScaleIn=%s, the index entries of %d slots count toward the limit (SEED=${SEED})`,
+  (policy, isScaleIn, slotCount) => {
+    const prng = new Prng(SEED);
+    const { cluster, client, source, target } = startCluster(SEED, policy);
+    expect(client.ask(...'FT.CREATE i SCHEMA t TAG'.split(' '))).toBe('OK');
+    const slotOf = (tag: string) => slotOfKey(utf8(tag), 0, tag.length);
+    const tags = Array.from({ length: 100 }, (_, i) => `{${i}}`)
+      .filter((tag) => source.ownership.owns(slotOf(tag)))
+      .slice(0, slotCount);
+    let count = 0;
+    // The index takes several times the memory of these keys.
+    for (; source.keyspace.memoryBytes < LIMIT_BYTES * 0.6; count++) {
+      const value = Array.from({ length: 100 }, () => prng.below(1e9).toString(36)).join();
+      client.ask('HSET', tags[count % slotCount] + count, 't', value);
+    }
+    const staying = Array.from({ length: 115 + prng.below(30) }, (_, i) => TARGET + i);
+    for (const key of staying) client.ask('SET', key, VALUE);
+    const { memoryBytes, searchIndexBytes } = source.keyspace;
+    expect(target.keyspace.memoryBytes + memoryBytes - searchIndexBytes).toBeLessThan(
+      LIMIT_BYTES * 0.9,
+    );
+
+    const slots = tags.map((tag): [number, number] => [slotOf(tag), slotOf(tag)]);
+    const { migrations } = source.slotMigration;
+    migrations.setGoal([{ shard: cluster.shards[1].name, slots, isScaleIn }]);
+    const hasMoved = () => slots.every(([slot]) => target.ownership.owns(slot));
+    cluster.pass(5000);
+    expect([hasMoved(), target.keyspace.statistics.evicted]).toEqual([false, 0]);
+    expect(target.keyspace.memoryBytes).toBeLessThan(LIMIT_BYTES * 0.96);
+    expect(migrations.status(0).lastFailure?.reason).toMatch(/no free memory/);
+
+    client.ask('DEL', ...staying);
+    expect(cluster.world.runUntilDone(hasMoved, 70_000)).toBe(true);
+    cluster.pass(500);
+    expect(client.ask('FT.SEARCH', 'i', '*', 'LIMIT', '0', '0')).toEqual([count]);
     expect(target.keyspace.statistics.evicted).toBe(0);
   },
 );

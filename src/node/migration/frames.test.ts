@@ -20,3 +20,21 @@ test('an offer of 0.2.0, which ends after the scripts, is not a scale-in', () =>
   const bytes = encodeFrame({ ...OFFER, isScaleIn: true }).slice(0, -1);
   expect(decodeFrame(bytes)).toEqual({ ...OFFER, isScaleIn: false });
 });
+
+test('`prepare` carries the index memory, which is 0 in a frame of 0.2.0', () => {
+  const prepare = {
+    type: 'prepare',
+    from: '0001',
+    number: 7,
+    pieces: 3,
+    keys: 20,
+    digest: '',
+    shardTimeMs: 1000,
+    indexCatalog: Uint8Array.of(1),
+    captures: '',
+    indexBytes: 5 * 2 ** 32,
+  } as const;
+  const bytes = encodeFrame(prepare);
+  expect(decodeFrame(bytes)).toEqual(prepare);
+  expect(decodeFrame(bytes.slice(0, -8))).toEqual({ ...prepare, indexBytes: 0 });
+});

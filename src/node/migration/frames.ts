@@ -61,6 +61,8 @@ export interface Prepare extends Named {
   readonly indexCatalog: Uint8Array;
   /** Identifies the source's change captures. Members below format level 8 omit and ignore this field. */
   readonly captures: string;
+  /** The memory that the keys take in search indexes. Members of 0.2.0 omit and ignore this field. */
+  readonly indexBytes: number;
 }
 
 export interface DecisionFrame extends Named {
@@ -144,6 +146,7 @@ export function encodeFrame(frame: MigrationFrame): Uint8Array {
       writer.float64(frame.shardTimeMs);
       writer.block(frame.indexCatalog);
       writer.string(frame.captures);
+      writer.uint53(frame.indexBytes);
       break;
     case 'decision':
       writer.uint8(frame.released ? 1 : 0);
@@ -201,6 +204,7 @@ export function decodeFrame(bytes: Uint8Array): MigrationFrame | null {
         shardTimeMs: reader.float64(),
         indexCatalog: reader.left > 0 ? reader.block() : new Uint8Array(0),
         captures: reader.left > 0 ? reader.string() : '',
+        indexBytes: reader.left > 0 ? reader.uint53() : 0,
       };
     case 'decision':
       return { type, ...name, released: reader.uint8() === 1 };

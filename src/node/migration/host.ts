@@ -1,5 +1,7 @@
 /** Declares the interfaces through which slot migration uses its member. */
 import type { ByteWriter } from '#base/bytes.ts';
+import type { Steps } from '#base/steps.ts';
+import type { Span } from '#protocol/slots/entries.ts';
 import type { MigrationFrame, Offer } from './frames.ts';
 import type { Ledger, MigratingKeys } from '#protocol/slots/ledger.ts';
 
@@ -36,6 +38,12 @@ export interface PrimaryKeys extends MigratingKeys {
   startDigestPass(first: number, last: number): Digesting;
 }
 
+export interface IndexSize {
+  readonly bytes: number;
+  /** False if some of the keys are not indexed yet. */
+  readonly isComplete: boolean;
+}
+
 export interface MigrationHost {
   readonly shard: string;
   readonly ledger: Ledger;
@@ -67,6 +75,12 @@ export interface MigrationHost {
   readonly evictedKeys: number;
   /** True if the keys, including staged ones, are known to exceed this share of the memory limit. */
   exceeds(share: number): boolean;
+  /** True if the search indexes can grow by `bytes` within this share of the memory limits. */
+  fitsIndexGrowth(bytes: number, share: number): boolean;
+  /** Indexes are `building` until they have seen all keys once, and `behind` after slots have arrived or left. */
+  readonly indexState: 'none' | 'building' | 'behind' | 'current';
+  /** Measures the memory that the keys of these slots would take in another shard's search indexes. */
+  measureIndexes(slots: Span): Steps<IndexSize>;
   /** Proposes a ledger entry. Returns its log index, or 0 if proposals are not accepted now. */
   propose(payload: Uint8Array): number;
   /** Like {@link propose}, for a piece of imported keys. `payload` is copied. */

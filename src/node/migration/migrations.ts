@@ -20,8 +20,9 @@ import { RETRANSMIT_MS } from './timing.ts';
 /** The maximum size of a slice in keys and in slots. A slot is never split. */
 const SLICE_KEYS = 5000;
 const SLICE_SLOTS = 512;
-/** The delay before retrying after a failure. */
+/** The delay before retrying after a failure. It includes a multiple of the time that measuring the slice took. */
 const PAUSE_MS = 1000;
+const MEASURING_PAUSE_FACTOR = 4;
 /** The longest time that redirects are delayed while the new owner has not announced its ownership. */
 const LONGEST_WAIT_MS = 2000;
 /** A migration is assumed to continue with another slice for this long after a slice has ended. */
@@ -51,6 +52,7 @@ export class Migrations {
   readonly #deliveries = new Map<number, DecisionDelivery>();
   #released: ReleasedSpan[] = [];
   #failure: { readonly reason: string; readonly atMs: number } | null = null;
+  #retryAtMs = Number.NEGATIVE_INFINITY;
   /** The last time at which a slice was being imported or exported. */
   #migratedMs = Number.NEGATIVE_INFINITY;
 
@@ -249,8 +251,10 @@ export class Migrations {
 
   #exportEnded(slotExport: SlotExport, nowMs: number): void {
     this.#slotExport = null;
-    const { failure } = slotExport;
-    if (failure !== '') this.#failure = { reason: failure, atMs: nowMs };
+    const { failure, measuredMs } = slotExport;
+    if (failure === '') return;
+    this.#failure = { reason: failure, atMs: nowMs };
+    this.#retryAtMs = nowMs + PAUSE_MS + measuredMs * MEASURING_PAUSE_FACTOR;
   }
 
   /** Starts redirecting clients once the new owner has announced its ownership, or after a timeout. */
@@ -271,7 +275,7 @@ export class Migrations {
   #startNext(nowMs: number): void {
     const { mayBegin, checkpointIsDue } = this.#host;
     if (this.#goal.length === 0 || !mayBegin || checkpointIsDue || this.#host.holdsSlots) return;
-    if (this.#failure !== null && nowMs - this.#failure.atMs < PAUSE_MS) return;
+    if (nowMs < this.#retryAtMs) return;
     const order = this.#nextSlice();
     if (order === null) {
       this.#goal = [];

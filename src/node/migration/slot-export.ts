@@ -3,7 +3,7 @@
  * shard's log, to give up the slots or to keep them. It does not survive a failover: the next primary aborts it if it
  * is undecided. Its phases:
  *
- *     starting  log the start of the migration
+ *     starting  measure the keys' search index memory, and log the start of the migration
  *     offering  wait for the target to accept
  *     copying   send the keys while clients write to them
  *     settling  hold writes, send the rest, and send `prepare`, which makes the target verify its copy
@@ -22,11 +22,12 @@
  */
 import { ByteWriter } from '#base/bytes.ts';
 import { unreachable } from '#base/invariant.ts';
+import type { Steps } from '#base/steps.ts';
 import { CAPTURE_LEVEL } from '#protocol/capture/definition.ts';
 import { DigestRound } from './digest-round.ts';
 import { encodeMigrationEntry, type Span } from '#protocol/slots/entries.ts';
 import type { MigrationFrame } from './frames.ts';
-import type { Copy, MigrationHost } from './host.ts';
+import type { Copy, IndexSize, MigrationHost } from './host.ts';
 import { Throttle } from './throttle.ts';
 import { RETRANSMIT_MS } from './timing.ts';
 
@@ -81,7 +82,12 @@ export class SlotExport {
   failure = '';
   /** Bytes of keys sent, or about to be. */
   bytes = 0;
+  /** The time that it took to measure the search indexes. */
+  measuredMs = 0;
   readonly #host: MigrationHost;
+  /** Null once {@link #indexBytes} is known. */
+  #measuring: Steps<IndexSize> | null;
+  #indexBytes = 0;
   /** The log index of the awaited entry, or 0 if it has not been proposed yet. */
   #index = 0;
   #copy: Copy | null = null;
@@ -119,6 +125,7 @@ export class SlotExport {
     this.slice = slice;
     this.number = host.ledger.nextNumber;
     this.#receivedMs = nowMs;
+    this.#measuring = host.measureIndexes(slice);
   }
 
   /** True while the keys may be neither read nor deleted, because the target must keep an identical copy. */
@@ -153,7 +160,7 @@ export class SlotExport {
   run(nowMs: number): void {
     switch (this.phase) {
       case 'starting':
-        this.#start();
+        if (this.#isMeasured(nowMs)) this.#start();
         break;
       case 'offering':
         this.#sendOrRepeat(nowMs, {
@@ -207,6 +214,25 @@ export class SlotExport {
 
   get #name(): { readonly from: string; readonly number: number } {
     return { from: this.#host.shard, number: this.number };
+  }
+
+  /** Advances the measurement of the search indexes. Returns true if the export may start. */
+  #isMeasured(nowMs: number): boolean {
+    const step = this.#measuring?.next();
+    if (step === undefined) return true;
+    if (step.done !== true) {
+      this.#host.wake();
+      return false;
+    }
+    this.#measuring = null;
+    this.#indexBytes = step.value.bytes;
+    this.measuredMs = nowMs - this.#receivedMs;
+    this.#receivedMs = nowMs;
+    // A scale-out must not wait, because it is the remedy for an index that does not fit.
+    if (step.value.isComplete || !this.slice.isScaleIn) return true;
+    this.failure = 'the size of the slots is unknown until the search indexes are built';
+    this.phase = 'over';
+    return false;
   }
 
   #start(): void {
@@ -364,6 +390,7 @@ export class SlotExport {
       shardTimeMs,
       indexCatalog,
       captures: this.#host.captureSignature,
+      indexBytes: this.#indexBytes,
     });
   }
 

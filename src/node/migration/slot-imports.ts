@@ -17,7 +17,7 @@ import type {
   DecisionFrame,
 } from './frames.ts';
 import type { Digesting, MigrationHost } from './host.ts';
-import { ImportMemory } from './import-memory.ts';
+import { ImportMemory, NO_MEMORY } from './import-memory.ts';
 import { importKey, type ImportRecord } from '#protocol/slots/ledger.ts';
 import { RETRANSMIT_MS } from './timing.ts';
 
@@ -30,9 +30,6 @@ const LONGEST_SILENCE_MS = 30_000;
 
 /** The size of the reorder window, in pieces. Pieces arrive early if an earlier one was lost. */
 const MAX_EARLY = 256;
-
-const NO_MEMORY =
-  'the target shard has no free memory for more keys; add memory, delete data or raise numShards';
 
 /** This primary's volatile state for one import. */
 interface Progress {
@@ -52,6 +49,8 @@ interface Progress {
   index: number;
   /** True if that entry ends the import, so the source is waiting for `ended`. */
   isEnd: boolean;
+  /** The keys' search index memory, once they are prepared; infinite if an earlier primary prepared them. */
+  indexBytes: number;
   readonly startedMs: number;
   receivedMs: number;
   /** The time at which `ask` was last sent. */
@@ -117,16 +116,17 @@ export class SlotImports {
   /** Reports progress to each source, and sends `ask` to sources that are silent. */
   run(nowMs: number): void {
     const { ledger, appliedIndex } = this.#host;
-    for (const [name, { index, isEnd, from, number }] of this.#progress) {
+    for (const [name, { index, isEnd, from, number, indexBytes }] of this.#progress) {
       if (ledger.coming.has(name) || index > appliedIndex) continue;
       this.#progress.delete(name);
+      this.#memory.ended(indexBytes);
       if (isEnd) this.#ended(from, number);
     }
     for (const [name, coming] of ledger.coming) {
       const progress = this.#progressOf(name, coming, nowMs);
       const { from, number, pieces, preparedMs } = coming;
       if (isCopying(coming) && this.#memory.overflows) {
-        this.#dropForMemory(name, coming, nowMs);
+        this.#dropForMemory(name, coming, NO_MEMORY, nowMs);
         continue;
       }
       if (progress.reportedPieces !== pieces) {
@@ -151,11 +151,11 @@ export class SlotImports {
     }
   }
 
-  #dropForMemory(name: string, coming: ImportRecord, nowMs: number): void {
+  #dropForMemory(name: string, coming: ImportRecord, reason: string, nowMs: number): void {
     const progress = this.#progressOf(name, coming, nowMs);
     // A `prepared` entry that is not applied yet would forbid the drop.
     if (progress.index > this.#host.appliedIndex || !this.#host.isConfirmedLeader()) return;
-    this.#refuse(coming.from, coming.number, NO_MEMORY);
+    this.#refuse(coming.from, coming.number, reason);
     this.#memory.dropped(progress.startedMs, nowMs);
     this.#end(name, coming, 'drop', nowMs);
   }
@@ -165,10 +165,15 @@ export class SlotImports {
     this.#host.send(from, { type: 'taken', from, number, pieces, formatLevel });
   }
 
-  #progressOf(name: string, { from, number, pieces }: ImportRecord, nowMs: number): Progress {
+  #progressOf(
+    name: string,
+    { from, number, pieces, preparedMs }: ImportRecord,
+    nowMs: number,
+  ): Progress {
     const known = this.#progress.get(name);
     if (known !== undefined) return known;
     const progress = newProgress(from, number, pieces, nowMs);
+    if (preparedMs !== 0) progress.indexBytes = Number.POSITIVE_INFINITY;
     this.#progress.set(name, progress);
     return progress;
   }
@@ -265,8 +270,18 @@ export class SlotImports {
       this.#refuse(from, number, 'the two shards do not have the same change captures yet');
       return;
     }
-    const { shardTimeMs } = frame;
+    const { shardTimeMs, indexBytes } = frame;
+    let preparedBytes = 0;
+    for (const [other, record] of ledger.coming) this.#progressOf(other, record, nowMs);
+    for (const other of this.#progress.values())
+      if (other !== progress) preparedBytes += other.indexBytes;
+    const reason = this.#memory.whyIndexesDoNotFit(indexBytes, preparedBytes);
+    if (reason !== '') {
+      this.#dropForMemory(name, coming, reason, nowMs);
+      return;
+    }
     this.#host.takeCatalog(frame.indexCatalog);
+    progress.indexBytes = indexBytes;
     progress.index = this.#propose({ op: 'prepared', from, number, shardTimeMs });
   }
 
@@ -323,6 +338,7 @@ function newProgress(from: string, number: number, proposed: number, receivedMs:
     proposed,
     early: new Map(),
     digestAt: 0,
+    indexBytes: 0,
     digesting: null,
     ...nothing,
     startedMs: receivedMs,

@@ -61,6 +61,12 @@ export function testHost(isSure: boolean, digesting: Digesting = { step: () => t
     mayBegin: true,
     hasCapacity: true,
     exceeds: () => false,
+    fitsIndexGrowth: () => true,
+    indexState: 'none',
+    // oxlint-disable-next-line require-yield -- There are no indexes to measure.
+    *measureIndexes() {
+      return { bytes: 0, isComplete: true };
+    },
     isFullCache: false,
     evictedKeys: 0,
     isConfirmedLeader: () => isSure,

@@ -1,4 +1,5 @@
 /** Connects slot migration (`#node/migration`) to this member's Raft core, keyspace, clients and gossip. */
+import type { Steps } from '#base/steps.ts';
 import { toleratedExcessBytes } from '#node/shard/eviction.ts';
 import type { SlotMap } from '#node/cluster/slot-map.ts';
 import { formatLevelOf } from '#engine/search/schema/parse.ts';
@@ -10,9 +11,9 @@ import {
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { decodeLibraries, encodeLibraries } from '#storage/keyspace/libraries.ts';
 import { mergeScripts, SCRIPTS_LEVEL } from '#storage/keyspace/stored-scripts.ts';
-import { encodeMigrationEntry } from '#protocol/slots/entries.ts';
+import { encodeMigrationEntry, type Span } from '#protocol/slots/entries.ts';
 import { encodeFrame, type MigrationFrame } from '#node/migration/frames.ts';
-import type { MigrationHost } from '#node/migration/host.ts';
+import type { IndexSize, MigrationHost } from '#node/migration/host.ts';
 import { Ledger } from '#protocol/slots/ledger.ts';
 import { Migrations } from '#node/migration/migrations.ts';
 import type { MigrationStatus } from '#protocol/admin/wire.ts';
@@ -173,6 +174,33 @@ export class SlotMigration implements MigrationHost {
 
   exceeds(share: number): boolean {
     return this.keys.exceeds(Math.floor(this.#member.host.node.memory.dataLimitBytes * share));
+  }
+
+  fitsIndexGrowth(bytes: number, share: number): boolean {
+    const { memoryBytes, searchIndexBytes, tier } = this.keys;
+    const { dataLimitBytes, residentLimitBytes } = this.#member.host.node.memory;
+    if (memoryBytes + bytes > dataLimitBytes * share) return false;
+    if (tier === null) return true;
+    // Indexes never spill.
+    const fixedBytes = Math.max(searchIndexBytes, tier.statistics.ineligibleBytes);
+    return fixedBytes + bytes <= residentLimitBytes * share;
+  }
+
+  get indexState(): MigrationHost['indexState'] {
+    const { search } = this.#member.host;
+    if (search.catalog.indexes.length === 0) return 'none';
+    if (search.isBuildingIndexes) return 'building';
+    return search.isBackfilling ? 'behind' : 'current';
+  }
+
+  *measureIndexes({ first, last }: Span): Steps<IndexSize> {
+    let bytes = 0;
+    const add = (_: number, more: number): void => {
+      bytes += more;
+    };
+    const { search } = this.#member.host;
+    const isComplete = yield* search.measureSlots({ first, last, shared: 'whole', add });
+    return { bytes: Math.ceil(bytes), isComplete };
   }
 
   get isFullCache(): boolean {
