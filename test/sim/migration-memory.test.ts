@@ -5,6 +5,7 @@ import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
 import { slotOfKey } from '#base/slot.ts';
 import { SEED } from '#base/testing/seeds.ts';
+import type { Reply } from './clients/client.ts';
 import { ClusterClient } from './migration/movers.ts';
 import { SimCluster } from './parts/cluster.ts';
 import { OPEN_ACCESS } from './parts/shard.ts';
@@ -190,5 +191,40 @@ test.each([
     cluster.pass(500);
     expect(client.ask('FT.SEARCH', 'i', '*', 'LIMIT', '0', '0')).toEqual([count]);
     expect(target.keyspace.statistics.evicted).toBe(0);
+  },
+);
+
+test.each([
+  ['noeviction', true],
+  ['noeviction', false],
+  ['volatile-lru', true],
+])(
+  `with %s and isScaleIn=%s, an import that does not fit fails no client write (SEED=${SEED})`,
+  (policy, isScaleIn) => {
+    const prng = new Prng(SEED);
+    const { cluster, client, source, target } = startCluster(SEED, policy);
+    for (let i = 0; i < 20; i++) client.ask('SET', SOURCE + i, 'small');
+    client.ask('SET', `${SOURCE}string`, 'x'.repeat(1_000_000 + prng.below(500_000)));
+    for (let i = 0; i < 60; i++) client.ask('HSET', `${SOURCE}hash`, String(i), VALUE);
+    for (let i = 130 + prng.below(40); i > 0; i--) client.ask('SET', TARGET + i, VALUE);
+    const { migrations } = source.slotMigration;
+    migrations.setGoal([{ shard: cluster.shards[1].name, slots: [[SLOT, SLOT]], isScaleIn }]);
+
+    const replies: (Reply | undefined)[] = [];
+    const writers = Array.from({ length: 8 }, () => new ClusterClient(cluster));
+    for (const writer of writers) writer.ask('GET', TARGET);
+    for (const writer of writers) {
+      const write = () =>
+        writer.sendHere([['SET', TARGET, 'value']], (answer) => {
+          replies.push(answer?.[0]);
+          cluster.world.after(prng.below(10), write);
+        });
+      write();
+    }
+    cluster.pass(5000);
+    expect(migrations.status(0).lastFailure?.reason).toMatch(/no free memory/);
+    expect(target.ownership.owns(SLOT)).toBe(false);
+    expect(replies.length).toBeGreaterThan(1000);
+    expect(replies.filter((reply) => reply !== 'OK')).toEqual([]);
   },
 );

@@ -75,6 +75,8 @@ export interface MigrationHost {
   readonly evictedKeys: number;
   /** True if the keys, including staged ones, are known to exceed this share of the memory limit. */
   exceeds(share: number): boolean;
+  /** True until the size of dropped keys has been measured. */
+  readonly isSizeEstimated: boolean;
   /** True if the search indexes can grow by `bytes` within this share of the memory limits. */
   fitsIndexGrowth(bytes: number, share: number): boolean;
   /** Indexes are `building` until they have seen all keys once, and `behind` after slots have arrived or left. */

@@ -108,6 +108,11 @@ export class Migrations {
     return this.#slotExport?.holdsAll === true || this.#slotImports.overflows;
   }
 
+  /** See {@link SlotImports.holdsExcess}. */
+  get holdsExcess(): boolean {
+    return this.active && this.#slotImports.holdsExcess;
+  }
+
   /** True if staged keys may join the keyspace at any moment. FLUSHALL must wait until they have. */
   get #isAboutToOwn(): boolean {
     for (const { preparedMs } of this.#host.ledger.coming.values())
@@ -162,6 +167,7 @@ export class Migrations {
       this.#slotExport !== null ||
       this.#released.length > 0 ||
       this.#goal.length > 0 ||
+      this.#slotImports.holdsExcess ||
       ledger.leaving.size > 0 ||
       ledger.coming.size > 0;
   }

@@ -61,6 +61,8 @@ export class SlotImports {
   readonly #host: MigrationHost;
   readonly #progress = new Map<string, Progress>();
   #memory: ImportMemory;
+  /** The log index of the last drop for lack of memory, until its keys count as free; then 0. */
+  #dropIndex = 0;
 
   constructor(host: MigrationHost) {
     this.#host = host;
@@ -73,9 +75,15 @@ export class SlotImports {
     return coming.size > 0 && this.#memory.overflows && coming.values().some(isCopying);
   }
 
+  /** True from an overflow until the memory of its staged keys counts as free. */
+  get holdsExcess(): boolean {
+    return this.#dropIndex !== 0 || this.overflows;
+  }
+
   /** Discards the volatile state after a leadership change. */
   forget(): void {
     this.#progress.clear();
+    this.#dropIndex = 0;
     this.#memory = new ImportMemory(this.#host);
   }
 
@@ -116,6 +124,7 @@ export class SlotImports {
   /** Reports progress to each source, and sends `ask` to sources that are silent. */
   run(nowMs: number): void {
     const { ledger, appliedIndex } = this.#host;
+    if (this.#dropIndex <= appliedIndex && !this.#host.isSizeEstimated) this.#dropIndex = 0;
     for (const [name, { index, isEnd, from, number, indexBytes }] of this.#progress) {
       if (ledger.coming.has(name) || index > appliedIndex) continue;
       this.#progress.delete(name);
@@ -158,6 +167,7 @@ export class SlotImports {
     this.#refuse(coming.from, coming.number, reason);
     this.#memory.dropped(progress.startedMs, nowMs);
     this.#end(name, coming, 'drop', nowMs);
+    this.#dropIndex = Math.max(this.#dropIndex, progress.index);
   }
 
   #reportTaken({ from, number, pieces }: ImportRecord): void {

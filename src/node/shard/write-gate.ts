@@ -136,9 +136,17 @@ export class WriteGate implements WriteRules {
     );
   }
 
-  /** Commands that need memory must wait until flushed keys are freed, which can take until the end of a snapshot. */
+  /**
+   * Commands that need memory must wait until flushed keys are freed, which can take until the end of a snapshot. They
+   * also wait while a slot import that does not fit is dropped, if its keys would make them fail.
+   */
   get delaysGrowth(): boolean {
-    return this.#member.keyspace.awaitsDroppedKeys && this.#member.state === 'primary';
+    const { keyspace, state } = this.#member;
+    if (state !== 'primary') return false;
+    if (keyspace.awaitsDroppedKeys) return true;
+    if (!this.#migrations.holdsExcess || keyspace.eviction.hasCandidates) return false;
+    const isOver = keyspace.memoryBytes > this.#host.node.memory.dataLimitBytes;
+    return isOver || keyspace.tier?.isExhausted === true;
   }
 
   allows(writer: Writer, nowMs = this.#host.turnMs): boolean {

@@ -61,6 +61,7 @@ export function testHost(isSure: boolean, digesting: Digesting = { step: () => t
     mayBegin: true,
     hasCapacity: true,
     exceeds: () => false,
+    isSizeEstimated: false,
     fitsIndexGrowth: () => true,
     indexState: 'none',
     // oxlint-disable-next-line require-yield -- There are no indexes to measure.

@@ -176,6 +176,10 @@ export class SlotMigration implements MigrationHost {
     return this.keys.exceeds(Math.floor(this.#member.host.node.memory.dataLimitBytes * share));
   }
 
+  get isSizeEstimated(): boolean {
+    return this.keys.eviction.isDeferred;
+  }
+
   fitsIndexGrowth(bytes: number, share: number): boolean {
     const { memoryBytes, searchIndexBytes, tier } = this.keys;
     const { dataLimitBytes, residentLimitBytes } = this.#member.host.node.memory;
