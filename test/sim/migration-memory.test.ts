@@ -16,10 +16,16 @@ const VALUE = 'x'.repeat(20_000);
 const NEARLY_ALL_KEYS = 198;
 /** The source owns the first tag, and the target owns the second. */
 const [SOURCE, TARGET] = ['{k}', '{a}'];
-const SLOT = slotOfKey(utf8(SOURCE), 0, SOURCE.length);
+const slotOf = (tag: string) => slotOfKey(utf8(tag), 0, tag.length);
+const SLOT = slotOf(SOURCE);
 
-function startCluster(seed: number, policy: string) {
-  const cluster = new SimCluster([[[0, 8191]], [[8192, 16383]]], {
+/** The last shard is the target, and the others share the first half of the slots. */
+function startCluster(seed: number, policy: string, sourceCount = 1) {
+  const size = 8192 / sourceCount;
+  const ranges = Array.from({ length: sourceCount }, (_, i): [number, number][] => [
+    [i * size, (i + 1) * size - 1],
+  ]);
+  const cluster = new SimCluster([...ranges, [[8192, 16383]]], {
     seed,
     limits: { maxmemoryBytes: LIMIT_BYTES },
   });
@@ -30,10 +36,11 @@ function startCluster(seed: number, policy: string) {
     void shard.ask(shard.primary, (one) => one.propose(settings));
   }
   cluster.pass(500);
-  const [source, target] = cluster.shards.map(({ primary }) => primary?.member ?? null);
-  invariant(source !== null && target !== null, 'both shards have a primary');
+  const primaries = cluster.shards.flatMap(({ primary }) => primary?.member ?? []);
+  invariant(primaries.length === sourceCount + 1, 'all shards have a primary');
+  const [sources, target] = [primaries.slice(0, -1), primaries[sourceCount]];
   expect(target.host.settings.get('maxmemory-policy')).toBe(policy);
-  return { cluster, client: new ClusterClient(cluster), source, target };
+  return { cluster, client: new ClusterClient(cluster), source: sources[0], sources, target };
 }
 
 function setUp(
@@ -160,7 +167,6 @@ test.each([
     const prng = new Prng(SEED);
     const { cluster, client, source, target } = startCluster(SEED, policy);
     expect(client.ask(...'FT.CREATE i SCHEMA t TAG'.split(' '))).toBe('OK');
-    const slotOf = (tag: string) => slotOfKey(utf8(tag), 0, tag.length);
     const tags = Array.from({ length: 100 }, (_, i) => `{${i}}`)
       .filter((tag) => source.ownership.owns(slotOf(tag)))
       .slice(0, slotCount);
@@ -226,5 +232,39 @@ test.each([
     expect(target.ownership.owns(SLOT)).toBe(false);
     expect(replies.length).toBeGreaterThan(1000);
     expect(replies.filter((reply) => reply !== 'OK')).toEqual([]);
+  },
+);
+
+test.each([
+  ['allkeys-lru', 'indexed'],
+  ['allkeys-lru', 'plain'],
+  ['noeviction', 'indexed'],
+])(
+  `with %s, a target accepts none of the %s slots that several sources retry (SEED=${SEED})`,
+  (policy, kind) => {
+    const prng = new Prng(SEED);
+    const { cluster, client, sources, target } = startCluster(SEED, policy, 4);
+    if (kind === 'indexed') client.ask(...'FT.CREATE i SCHEMA t TAG'.split(' '));
+    // Large values make the estimate for a dropped import of small keys much too high.
+    while (target.keyspace.memoryBytes < LIMIT_BYTES * 0.8)
+      client.ask('SET', TARGET + prng.below(1e9), VALUE);
+    const tags = Array.from({ length: 100 }, (_, i) => `{${i}}`);
+    const slots = sources.map(({ keyspace, ownership }) => {
+      const tag = tags.find((one) => ownership.owns(slotOf(one))) ?? '';
+      while (keyspace.memoryBytes < LIMIT_BYTES * 0.2) {
+        const value = Array.from({ length: 40 }, () => prng.below(1e9).toString(36)).join();
+        client.ask('HSET', tag + prng.below(1e9), 't', value);
+      }
+      return slotOf(tag);
+    });
+    const shard = cluster.shards[sources.length].name;
+    for (const [i, slot] of slots.entries()) {
+      const { migrations } = sources[i].slotMigration;
+      migrations.setGoal([{ shard, slots: [[slot, slot]], isScaleIn: true }]);
+      cluster.pass(prng.below(5));
+    }
+    cluster.pass(20_000);
+    expect(slots.filter((slot) => target.ownership.owns(slot))).toEqual([]);
+    expect(target.keyspace.statistics.evicted).toBe(0);
   },
 );

@@ -45,6 +45,8 @@ interface Progress {
   /** Digesting starts once this many pieces are applied. `digesting` is null when it has finished. */
   digestAt: number;
   digesting: Digesting | null;
+  /** A `prepare` that waits until the free memory is known. */
+  deferred: Prepare | null;
   /** The log index of the last entry proposed other than a piece, or 0. */
   index: number;
   /** True if that entry ends the import, so the source is waiting for `ended`. */
@@ -137,6 +139,10 @@ export class SlotImports {
       if (isCopying(coming) && this.#memory.overflows) {
         this.#dropForMemory(name, coming, NO_MEMORY, nowMs);
         continue;
+      }
+      if (progress.deferred !== null && !this.#host.isSizeEstimated) {
+        this.#prepare(progress.deferred, nowMs);
+        progress.deferred = null;
       }
       if (progress.reportedPieces !== pieces) {
         progress.reportedPieces = pieces;
@@ -268,6 +274,11 @@ export class SlotImports {
     }
     if (coming.pieces !== frame.pieces || progress.index > appliedIndex) return;
     if (progress.proposed !== coming.pieces) return;
+    // The estimate for other dropped keys can hide an overflow, and a prepared import cannot be dropped.
+    if (isCopying(coming) && (this.#host.isSizeEstimated || this.#memory.overflows)) {
+      progress.deferred = { ...frame, indexCatalog: new Uint8Array(frame.indexCatalog) };
+      return;
+    }
     const { first, last } = coming;
     if (
       keys.staged.count(first, last) !== frame.keys ||
@@ -350,6 +361,7 @@ function newProgress(from: string, number: number, proposed: number, receivedMs:
     digestAt: 0,
     indexBytes: 0,
     digesting: null,
+    deferred: null,
     ...nothing,
     startedMs: receivedMs,
     receivedMs,
