@@ -25,6 +25,8 @@ export class Conversation {
   /** A fault was injected, so bytes may be missing at the end. */
   isBroken = false;
   readonly ends: End[] = [];
+  /** Both ends finish without sending, possibly before the other one has its stream. */
+  readonly isEmpty: boolean;
   readonly #world: World;
   readonly #offset: number;
   readonly #done = Promise.withResolvers<void>();
@@ -33,6 +35,7 @@ export class Conversation {
   constructor(world: World) {
     this.#world = world;
     this.#offset = world.random.below(PERIOD);
+    this.isEmpty = world.random.chance(0.1);
     this.done = this.#done.promise;
   }
 
@@ -70,7 +73,7 @@ class End implements StreamHandler {
     this.#stream = stream;
     this.#world = world;
     this.#offset = offset;
-    this.#stepsLeft = world.random.below(30);
+    this.#stepsLeft = conversation.isEmpty ? 0 : world.random.below(30);
     stream.handler = this;
     this.#step();
   }

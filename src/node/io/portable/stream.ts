@@ -62,8 +62,8 @@ export class PortableStream implements Stream {
     socket.on('drain', () => socket.destroyed || this.handler.drained());
     socket.on('end', () => socket.destroyed || this.handler.ended());
     socket.once('close', () => report(null));
-    // A peer that sends nothing may have finished already.
-    if (socket.readableEnded) setImmediate(() => socket.destroyed || this.handler.ended());
+    // A peer that sends nothing may have finished already. A later event could follow the close that `end` causes.
+    if (socket.readableEnded) process.nextTick(() => socket.destroyed || this.handler.ended());
     socket.resume();
   }
 
