@@ -20,14 +20,15 @@ const slotOf = (tag: string) => slotOfKey(utf8(tag), 0, tag.length);
 const SLOT = slotOf(SOURCE);
 
 /** The last shard is the target, and the others share the first half of the slots. */
-function startCluster(seed: number, policy: string, sourceCount = 1) {
+function startCluster(seed: number, policy: string, sourceCount = 1, isTiered = false) {
   const size = 8192 / sourceCount;
   const ranges = Array.from({ length: sourceCount }, (_, i): [number, number][] => [
     [i * size, (i + 1) * size - 1],
   ]);
   const cluster = new SimCluster([...ranges, [[8192, 16383]]], {
     seed,
-    limits: { maxmemoryBytes: LIMIT_BYTES },
+    limits: { maxmemoryBytes: LIMIT_BYTES * (isTiered ? 10 : 1) },
+    ...(isTiered && { isTiered, residentBytes: LIMIT_BYTES }),
   });
   cluster.ready();
   const settings = { ...OPEN_ACCESS, revision: 2, parameters: { 'maxmemory-policy': policy } };
@@ -266,5 +267,53 @@ test.each([
     cluster.pass(20_000);
     expect(slots.filter((slot) => target.ownership.owns(slot))).toEqual([]);
     expect(target.keyspace.statistics.evicted).toBe(0);
+  },
+);
+
+test.each(
+  ['can spill', 'cannot spill'].flatMap((values) => [
+    [values, 'indexed', true],
+    [values, 'indexed', false],
+    [values, 'large', true],
+  ]),
+)(
+  `a tiered target whose values %s stays within its resident limit with %s keys, isScaleIn=%s (SEED=${SEED})`,
+  (values, kind, isScaleIn) => {
+    const prng = new Prng(SEED);
+    const { cluster, client, source, target } = startCluster(SEED, 'allkeys-lru', 1, true);
+    const limitBytes = target.keyspace.tier?.limitBytes ?? 0;
+    // A value that is longer than a segment of the tier's file cannot spill.
+    const value = values === 'can spill' ? 'x'.repeat(4000) : VALUE;
+    const staying: string[] = [];
+    while (target.keyspace.hotBytes < limitBytes * 0.8) {
+      staying.push(TARGET + staying.length);
+      client.ask('SET', TARGET + (staying.length - 1), value);
+    }
+    const prefix = kind === 'indexed' ? SOURCE : 'other';
+    client.ask(...`FT.CREATE i PREFIX 1 ${prefix} SCHEMA t TAG`.split(' '));
+    // The large keys exceed only the margin of a scale-in.
+    const share = kind === 'large' ? 0.16 : 0.3 + prng.below(30) / 100;
+    let count = 0;
+    for (; source.keyspace.hotBytes < limitBytes * share; count++) {
+      const tags = Array.from({ length: 100 }, () => prng.below(1e9).toString(36)).join();
+      client.ask('HSET', SOURCE + count, 't', kind === 'large' ? VALUE : tags);
+    }
+    const shard = cluster.shards[1].name;
+    const { migrations } = source.slotMigration;
+    migrations.setGoal([{ shard, slots: [[SLOT, SLOT]], isScaleIn }]);
+    const hasMoved = () => target.ownership.owns(SLOT);
+    expect(cluster.world.runUntilDone(hasMoved, 10_000)).toBe(values === 'can spill');
+    const reason = migrations.status(0).lastFailure?.reason ?? '';
+    expect(reason.includes('no free memory')).toBe(!hasMoved());
+    if (!hasMoved()) client.ask('DEL', ...staying.splice(10));
+    expect(cluster.world.runUntilDone(hasMoved, 70_000)).toBe(true);
+    cluster.pass(1000);
+    expect(client.ask('SET', `${TARGET}small`, 'x')).toBe('OK');
+    expect(target.keyspace.statistics.evicted).toBe(0);
+    expect(client.ask('EXISTS', ...staying)).toBe(staying.length);
+    const found = client.ask('FT.SEARCH', 'i', '*', 'LIMIT', '0', '0');
+    expect(found).toEqual([kind === 'indexed' ? count : 0]);
+    cluster.pass(15_000);
+    expect(target.keyspace.tier?.reservedBytes).toBe(0);
   },
 );

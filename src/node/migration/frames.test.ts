@@ -10,6 +10,7 @@ const OFFER = {
   epoch: 4,
   libraries: Uint8Array.of(1),
   scripts: Uint8Array.of(2, 3),
+  indexBytes: 1000,
 } as const;
 
 test.each([true, false])('an offer carries isScaleIn=%s', (isScaleIn) => {
@@ -17,8 +18,8 @@ test.each([true, false])('an offer carries isScaleIn=%s', (isScaleIn) => {
 });
 
 test('an offer of 0.2.0, which ends after the scripts, is not a scale-in', () => {
-  const bytes = encodeFrame({ ...OFFER, isScaleIn: true }).slice(0, -1);
-  expect(decodeFrame(bytes)).toEqual({ ...OFFER, isScaleIn: false });
+  const bytes = encodeFrame({ ...OFFER, isScaleIn: true }).slice(0, -9);
+  expect(decodeFrame(bytes)).toEqual({ ...OFFER, isScaleIn: false, indexBytes: 0 });
 });
 
 test('`prepare` carries the index memory, which is 0 in a frame of 0.2.0', () => {

@@ -41,6 +41,8 @@ export interface Offer extends Named, Span {
   readonly scripts: Uint8Array;
   /** Selects the target's memory limit (import-memory.ts). Members of 0.2.0 omit and ignore this field. */
   readonly isScaleIn: boolean;
+  /** See {@link Prepare.indexBytes}. */
+  readonly indexBytes: number;
 }
 
 export interface PieceFrame extends Named {
@@ -133,6 +135,7 @@ export function encodeFrame(frame: MigrationFrame): Uint8Array {
       writer.block(frame.libraries);
       writer.block(frame.scripts);
       writer.uint8(frame.isScaleIn ? 1 : 0);
+      writer.uint53(frame.indexBytes);
       break;
     case 'piece':
       writer.uint53(frame.piece);
@@ -187,7 +190,8 @@ export function decodeFrame(bytes: Uint8Array): MigrationFrame | null {
       const libraries = reader.block();
       const scripts = reader.left > 0 ? reader.block() : new Uint8Array(0);
       const isScaleIn = reader.left > 0 && reader.uint8() === 1;
-      return { type, ...name, ...span, epoch, libraries, scripts, isScaleIn };
+      const indexBytes = reader.left > 0 ? reader.uint53() : 0;
+      return { type, ...name, ...span, epoch, libraries, scripts, isScaleIn, indexBytes };
     }
     case 'piece': {
       const piece = reader.uint53();

@@ -79,6 +79,13 @@ export interface MigrationHost {
   readonly isSizeEstimated: boolean;
   /** True if the search indexes can grow by `bytes` within this share of the memory limits. */
   fitsIndexGrowth(bytes: number, share: number): boolean;
+  /**
+   * With data tiering, spills values until the indexes can grow by `bytes` within this share of the resident limit, and
+   * keeps that memory free. Returns true until the spills have succeeded or failed.
+   */
+  reserveResident(bytes: number, share: number): boolean;
+  /** Ends all reservations of {@link reserveResident}. */
+  releaseResident(): void;
   /** Indexes are `building` until they have seen all keys once, and `behind` after slots have arrived or left. */
   readonly indexState: 'none' | 'building' | 'behind' | 'current';
   /** Measures the memory that the keys of these slots would take in another shard's search indexes. */

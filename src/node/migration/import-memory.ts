@@ -8,7 +8,11 @@
  *
  * Search indexes grow only after the target owns the keys, when it can no longer drop them. The source therefore
  * reports their index memory, and the target counts it until its indexes have caught up.
+ *
+ * With data tiering, only spills reveal how much memory they can free. The target therefore frees the memory for the
+ * indexes and for client writes before it accepts the keys.
  */
+import type { Offer } from './frames.ts';
 import type { MigrationHost } from './host.ts';
 
 /** Offers are refused for this multiple of the time that the dropped import took, because a retry logs its keys again. */
@@ -20,14 +24,24 @@ const SCALE_IN_SHARE = 0.95;
 const EVICTING_MS = 10_000;
 /** An offer after this long belongs to another resharding. */
 const FORGET_MS = 60_000;
+/** Reserved resident memory stays free for this long after an import, for the next one. */
+const RESERVE_MS = 10_000;
 
 export const NO_MEMORY =
   'the target shard has no free memory for more keys; add memory, delete data or raise numShards';
+const SPILLING = 'the target shard is spilling values to free memory for more keys';
 const INDEXING = 'the target shard is still indexing its keys, so its free memory is unknown';
 
 type MemoryHost = Pick<
   MigrationHost,
-  'evictedKeys' | 'exceeds' | 'fitsIndexGrowth' | 'hasCapacity' | 'indexState' | 'isFullCache'
+  | 'evictedKeys'
+  | 'exceeds'
+  | 'fitsIndexGrowth'
+  | 'hasCapacity'
+  | 'indexState'
+  | 'isFullCache'
+  | 'releaseResident'
+  | 'reserveResident'
 >;
 
 export class ImportMemory {
@@ -43,6 +57,8 @@ export class ImportMemory {
   #isScaleIn = true;
   /** The index memory of the imports since the indexes were last current. A new primary does not know it. */
   #unindexedBytes = Number.POSITIVE_INFINITY;
+  /** The last time at which the reserved resident memory was needed; null if none is reserved. */
+  #reservedMs: number | null = null;
 
   constructor(host: MemoryHost) {
     this.#host = host;
@@ -54,8 +70,12 @@ export class ImportMemory {
     return this.#host.exceeds(1) && !(this.#mayEvict && this.#host.isFullCache);
   }
 
-  /** Returns true if an offered import may start. A source repeats a refused offer every second. */
-  admits(isScaleIn: boolean, nowMs: number): boolean {
+  get hasReservation(): boolean {
+    return this.#reservedMs !== null;
+  }
+
+  /** Returns why an offered import may not start, or '' if it may. A source repeats a refused offer every second. */
+  whyRefused({ indexBytes, isScaleIn }: Offer, nowMs: number): string {
     const { evictedKeys, hasCapacity, isFullCache } = this.#host;
     this.#isScaleIn = isScaleIn;
     this.#updateUnindexed();
@@ -68,19 +88,38 @@ export class ImportMemory {
     }
     this.#offeredMs = nowMs;
     this.#evictedKeys = evictedKeys;
-    return hasCapacity && (nowMs >= this.#pausedUntilMs || this.#mayEvict);
+    if (!hasCapacity || (nowMs < this.#pausedUntilMs && !this.#mayEvict)) return NO_MEMORY;
+    if (this.reserve(indexBytes, nowMs)) return SPILLING;
+    return indexBytes === 0 ? '' : this.whyDoesNotFit(indexBytes, 0);
+  }
+
+  /** Reserves resident memory for an import. Returns true while spills are still freeing it. */
+  reserve(indexBytes: number, nowMs: number): boolean {
+    if (indexBytes === 0 && !this.#isScaleIn) return false;
+    this.#reservedMs = nowMs;
+    return this.#host.reserveResident(indexBytes, this.#share);
+  }
+
+  /** Releases the reserved resident memory some time after the last import. */
+  expireReservation(isImporting: boolean, nowMs: number): void {
+    if (this.#reservedMs === null) return;
+    if (isImporting) this.#reservedMs = nowMs;
+    if (nowMs - this.#reservedMs < RESERVE_MS) return;
+    this.#reservedMs = null;
+    this.#host.releaseResident();
   }
 
   /**
-   * Returns why the search indexes cannot take the staged keys of an import, or '' if they can.
+   * Returns why the shard cannot take the staged keys of an import with their index entries, or '' if it can.
    * @param preparedBytes the index memory of the other imports that can no longer be dropped; infinite if unknown.
    */
-  whyIndexesDoNotFit(indexBytes: number, preparedBytes: number): string {
+  whyDoesNotFit(indexBytes: number, preparedBytes: number): string {
     const host = this.#host;
     if (this.#mayEvict && host.isFullCache) return '';
+    const share = this.#share;
+    if ((indexBytes > 0 || this.#isScaleIn) && !host.fitsIndexGrowth(indexBytes, share))
+      return NO_MEMORY;
     if (indexBytes === 0 && host.indexState === 'none') return '';
-    const share = this.#isScaleIn ? SCALE_IN_SHARE : 1;
-    if (indexBytes > 0 && !host.fitsIndexGrowth(indexBytes, share)) return NO_MEMORY;
     this.#updateUnindexed();
     const earlierBytes = this.#unindexedBytes + preparedBytes;
     // A scale-out does not wait for a backfill, which can take long.
@@ -96,6 +135,10 @@ export class ImportMemory {
 
   dropped(startedMs: number, nowMs: number): void {
     this.#pausedUntilMs = nowMs + Math.min((nowMs - startedMs) * PAUSE_FACTOR, LONGEST_PAUSE_MS);
+  }
+
+  get #share(): number {
+    return this.#isScaleIn ? SCALE_IN_SHARE : 1;
   }
 
   #updateUnindexed(): void {

@@ -167,7 +167,7 @@ export class Migrations {
       this.#slotExport !== null ||
       this.#released.length > 0 ||
       this.#goal.length > 0 ||
-      this.#slotImports.holdsExcess ||
+      this.#slotImports.isBusy ||
       ledger.leaving.size > 0 ||
       ledger.coming.size > 0;
   }

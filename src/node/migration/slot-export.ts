@@ -171,6 +171,7 @@ export class SlotExport {
           epoch: this.#host.ledger.leaving.get(this.number)?.epoch ?? 0,
           ...this.#host.codeFor(this.slice.to),
           isScaleIn: this.slice.isScaleIn,
+          indexBytes: this.#indexBytes,
         });
         break;
       case 'copying':

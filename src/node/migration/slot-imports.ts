@@ -27,6 +27,8 @@ const QUIET_MS = 500;
  * An incomplete import is dropped after the source has been silent for this long, because staged keys block snapshots.
  */
 const LONGEST_SILENCE_MS = 30_000;
+/** A `prepare` waits for spills at most this long, because the source holds writes meanwhile. */
+const LONGEST_SPILL_MS = 1000;
 
 /** The size of the reorder window, in pieces. Pieces arrive early if an earlier one was lost. */
 const MAX_EARLY = 256;
@@ -46,7 +48,7 @@ interface Progress {
   digestAt: number;
   digesting: Digesting | null;
   /** A `prepare` that waits until the free memory is known. */
-  deferred: Prepare | null;
+  deferred: { readonly frame: Prepare; readonly sinceMs: number } | null;
   /** The log index of the last entry proposed other than a piece, or 0. */
   index: number;
   /** True if that entry ends the import, so the source is waiting for `ended`. */
@@ -82,10 +84,16 @@ export class SlotImports {
     return this.#dropIndex !== 0 || this.overflows;
   }
 
+  /** True if {@link run} has work to do even without an import. */
+  get isBusy(): boolean {
+    return this.#dropIndex !== 0 || this.#memory.hasReservation;
+  }
+
   /** Discards the volatile state after a leadership change. */
   forget(): void {
     this.#progress.clear();
     this.#dropIndex = 0;
+    this.#host.releaseResident();
     this.#memory = new ImportMemory(this.#host);
   }
 
@@ -127,6 +135,7 @@ export class SlotImports {
   run(nowMs: number): void {
     const { ledger, appliedIndex } = this.#host;
     if (this.#dropIndex <= appliedIndex && !this.#host.isSizeEstimated) this.#dropIndex = 0;
+    this.#memory.expireReservation(ledger.coming.size > 0, nowMs);
     for (const [name, { index, isEnd, from, number, indexBytes }] of this.#progress) {
       if (ledger.coming.has(name) || index > appliedIndex) continue;
       this.#progress.delete(name);
@@ -140,10 +149,7 @@ export class SlotImports {
         this.#dropForMemory(name, coming, NO_MEMORY, nowMs);
         continue;
       }
-      if (progress.deferred !== null && !this.#host.isSizeEstimated) {
-        this.#prepare(progress.deferred, nowMs);
-        progress.deferred = null;
-      }
+      if (progress.deferred !== null) this.#prepare(progress.deferred.frame, nowMs);
       if (progress.reportedPieces !== pieces) {
         progress.reportedPieces = pieces;
         this.#reportTaken(coming);
@@ -195,7 +201,7 @@ export class SlotImports {
   }
 
   #offered(offer: Offer, nowMs: number): void {
-    const { from, number, first, last, epoch, libraries, scripts, isScaleIn } = offer;
+    const { from, number, first, last, epoch, libraries, scripts } = offer;
     const { ledger, appliedIndex, checkpointIsDue, mayBegin } = this.#host;
     const name = importKey(from, number);
     const coming = ledger.coming.get(name);
@@ -210,10 +216,10 @@ export class SlotImports {
       this.#progress.delete(name);
       return;
     }
-    let reason = '';
+    let reason: string;
     if (ledger.retired) reason = 'the target shard is retired';
     else if (!mayBegin) reason = 'the target shard has members of an older version';
-    else if (!this.#memory.admits(isScaleIn, nowMs)) reason = NO_MEMORY;
+    else reason = this.#memory.whyRefused(offer, nowMs);
     if (reason !== '') {
       this.#refuse(from, number, reason);
       return;
@@ -274,11 +280,8 @@ export class SlotImports {
     }
     if (coming.pieces !== frame.pieces || progress.index > appliedIndex) return;
     if (progress.proposed !== coming.pieces) return;
-    // The estimate for other dropped keys can hide an overflow, and a prepared import cannot be dropped.
-    if (isCopying(coming) && (this.#host.isSizeEstimated || this.#memory.overflows)) {
-      progress.deferred = { ...frame, indexCatalog: new Uint8Array(frame.indexCatalog) };
-      return;
-    }
+    if (isCopying(coming) && this.#defers(progress, frame, nowMs)) return;
+    progress.deferred = null;
     const { first, last } = coming;
     if (
       keys.staged.count(first, last) !== frame.keys ||
@@ -292,11 +295,7 @@ export class SlotImports {
       return;
     }
     const { shardTimeMs, indexBytes } = frame;
-    let preparedBytes = 0;
-    for (const [other, record] of ledger.coming) this.#progressOf(other, record, nowMs);
-    for (const other of this.#progress.values())
-      if (other !== progress) preparedBytes += other.indexBytes;
-    const reason = this.#memory.whyIndexesDoNotFit(indexBytes, preparedBytes);
+    const reason = isCopying(coming) ? this.#whyDoesNotFit(progress, indexBytes, nowMs) : '';
     if (reason !== '') {
       this.#dropForMemory(name, coming, reason, nowMs);
       return;
@@ -304,6 +303,29 @@ export class SlotImports {
     this.#host.takeCatalog(frame.indexCatalog);
     progress.indexBytes = indexBytes;
     progress.index = this.#propose({ op: 'prepared', from, number, shardTimeMs });
+  }
+
+  /** Returns true if a `prepare` must wait until the free memory is known, because a prepared import cannot be dropped. */
+  #defers(progress: Progress, frame: Prepare, nowMs: number): boolean {
+    const sinceMs = progress.deferred?.sinceMs ?? nowMs;
+    const awaitsSpills =
+      this.#memory.reserve(frame.indexBytes, nowMs) && nowMs - sinceMs < LONGEST_SPILL_MS;
+    // The estimate for other dropped keys can hide an overflow.
+    if (!awaitsSpills && !this.#host.isSizeEstimated && !this.#memory.overflows) return false;
+    progress.deferred ??= {
+      frame: { ...frame, indexCatalog: new Uint8Array(frame.indexCatalog) },
+      sinceMs,
+    };
+    return true;
+  }
+
+  #whyDoesNotFit(progress: Progress, indexBytes: number, nowMs: number): string {
+    let preparedBytes = 0;
+    for (const [name, coming] of this.#host.ledger.coming) {
+      const other = this.#progressOf(name, coming, nowMs);
+      if (other !== progress) preparedBytes += other.indexBytes;
+    }
+    return this.#memory.whyDoesNotFit(indexBytes, preparedBytes);
   }
 
   #decision({ from, number, released }: DecisionFrame, nowMs: number): void {

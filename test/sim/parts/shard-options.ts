@@ -37,6 +37,8 @@ export interface ShardOptions {
   readonly maxBatchBytes?: number;
   /** If true, data members spill every value (tier.ts). TIER_EAGER=1 has that effect on all shards. */
   readonly isTiered?: boolean;
+  /** With `isTiered`, values spill only when memory reaches this limit. */
+  readonly residentBytes?: number;
   /** The format level that members can read at first. Defaults to the newest. */
   readonly formatLevel?: number;
   /** If set, members have a heartbeat thread that covers stalls of up to this length. */

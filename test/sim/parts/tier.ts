@@ -1,4 +1,4 @@
-/** Gives a simulated member a tier that spills every value after every command, on a disk with random delays. */
+/** Gives a simulated member a tier on a disk with random delays. By default, it spills every value after every command. */
 import { Prng } from '#base/prng.ts';
 import type { MemberPorts } from '#node/shard/options.ts';
 import { IS_EAGER, MemoryTierFile } from '#storage/keyspace/testing/memory-file.ts';
@@ -12,7 +12,7 @@ const SLOW_CHANCE = 0.05;
 
 interface TieredShard {
   readonly world: World;
-  readonly options: { readonly isTiered?: boolean };
+  readonly options: { readonly isTiered?: boolean; readonly residentBytes?: number };
   deliver(node: SimMember, generation: number, run: () => void): void;
 }
 
@@ -22,6 +22,7 @@ export function simulatedTier(
   generation: number,
 ): MemberPorts['tier'] {
   const { world, options } = shard;
+  const { residentBytes } = options;
   if (node.kind === 'log' || !(options.isTiered === true || IS_EAGER)) return undefined;
   const random = new Prng(world.random.uint32());
   const file = new MemoryTierFile(16 * 1024);
@@ -31,6 +32,7 @@ export function simulatedTier(
       shard.deliver(node, generation, finish),
     );
   };
+  if (residentBytes !== undefined) return { file, residentBytes };
   // No simulated member reaches this limit.
   return { file, residentBytes: 2 ** 40, isEager: true };
 }

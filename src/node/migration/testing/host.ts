@@ -63,6 +63,8 @@ export function testHost(isSure: boolean, digesting: Digesting = { step: () => t
     exceeds: () => false,
     isSizeEstimated: false,
     fitsIndexGrowth: () => true,
+    reserveResident: () => false,
+    releaseResident: () => {},
     indexState: 'none',
     // oxlint-disable-next-line require-yield -- There are no indexes to measure.
     *measureIndexes() {

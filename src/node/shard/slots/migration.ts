@@ -181,13 +181,23 @@ export class SlotMigration implements MigrationHost {
   }
 
   fitsIndexGrowth(bytes: number, share: number): boolean {
-    const { memoryBytes, searchIndexBytes, tier } = this.keys;
-    const { dataLimitBytes, residentLimitBytes } = this.#member.host.node.memory;
-    if (memoryBytes + bytes > dataLimitBytes * share) return false;
-    if (tier === null) return true;
+    const { hotBytes, memoryBytes, tier } = this.keys;
+    if (memoryBytes + bytes > this.#member.host.node.memory.dataLimitBytes * share) return false;
+    return tier === null || hotBytes + bytes <= tier.limitBytes * share;
+  }
+
+  reserveResident(bytes: number, share: number): boolean {
+    const { hotBytes, searchIndexBytes, tier } = this.keys;
+    if (tier === null) return false;
+    const maxHotBytes = Math.floor(tier.limitBytes * share) - bytes;
     // Indexes never spill.
-    const fixedBytes = Math.max(searchIndexBytes, tier.statistics.ineligibleBytes);
-    return fixedBytes + bytes <= residentLimitBytes * share;
+    if (searchIndexBytes > maxHotBytes) return false;
+    tier.reservedBytes = Math.max(tier.reservedBytes, tier.limitBytes - maxHotBytes);
+    return hotBytes > maxHotBytes && !tier.isExhausted && !tier.isFull;
+  }
+
+  releaseResident(): void {
+    if (this.keys.tier !== null) this.keys.tier.reservedBytes = 0;
   }
 
   get indexState(): MigrationHost['indexState'] {

@@ -77,6 +77,8 @@ export class LoadRefusedError extends Error {
 
 export class Tier {
   readonly onProgress: () => void;
+  /** Background spills keep this much more memory free, if they can. */
+  reservedBytes = 0;
   readonly #store: TierStore;
   readonly #file: TierFile;
   readonly #residentBytes: number;
@@ -185,6 +187,10 @@ export class Tier {
     return Math.floor(limitBytes * PINNED_SHARE) + Math.max(0, limitBytes - pinnedBytes);
   }
 
+  get #reservedShare(): number {
+    return this.reservedBytes / this.#limitBytes;
+  }
+
   #isAbove(share: number): boolean {
     const { memory } = this.#store;
     const bytes = this.#liveLimitBytes * share;
@@ -196,7 +202,7 @@ export class Tier {
     this.#recentlyLoadedBytes = 0;
     if (this.#isFrozen) return false;
     const hasCompacted = this.#sweeper.compact(COMPACTION_BUDGET, false);
-    const hasSpilled = this.#spillSlice(SPILLS_ABOVE, false);
+    const hasSpilled = this.#spillSlice(SPILLS_ABOVE - this.#reservedShare, false);
     this.#readAhead.start();
     return hasCompacted || hasSpilled;
   }
@@ -214,7 +220,7 @@ export class Tier {
 
   /** Call it rarely, because it may start a scan of all keys. */
   retrySpills(): void {
-    if (this.#isAbove(1)) this.#spiller.retry();
+    if (this.#isAbove(1 - this.#reservedShare)) this.#spiller.retry();
   }
 
   /**
