@@ -1,10 +1,11 @@
 /** Tests that a slot import stays within the memory limit of its target. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { Prng } from '#base/prng.ts';
 import { slotOfKey } from '#base/slot.ts';
 import { SEED } from '#base/testing/seeds.ts';
+import { Backfill } from '#engine/search/index/backfill.ts';
 import type { Reply } from './clients/client.ts';
 import { ClusterClient } from './migration/movers.ts';
 import { SimCluster } from './parts/cluster.ts';
@@ -315,5 +316,84 @@ test.each(
     expect(found).toEqual([kind === 'indexed' ? count : 0]);
     cluster.pass(15_000);
     expect(target.keyspace.tier?.reservedBytes).toBe(0);
+  },
+);
+
+/** A simulated backfill takes no time. This stops all backfills for a while, as if they had many keys to index. */
+function delayBackfills({ world }: SimCluster, durationMs: number) {
+  const step = vi.spyOn(Backfill.prototype, 'step').mockImplementation(function (this: Backfill) {
+    this.isPaused = true;
+  });
+  const resume = () => {
+    for (const backfill of step.mock.contexts as Backfill[]) backfill.isPaused = false;
+    step.mockRestore();
+  };
+  world.after(durationMs, resume);
+  onTestFinished(resume);
+}
+
+test.each([
+  ['documents', 'during the copy', true],
+  ['documents', 'during the copy', false],
+  ['an index', 'during the copy', true],
+  ['an index', 'during the copy', false],
+  ['an index', 'just before the copy', true],
+  ['an index', 'just before the copy', false],
+])(`adding %s %s evicts nothing with isScaleIn=%s (SEED=${SEED})`, (added, time, isScaleIn) => {
+  const prng = new Prng(SEED);
+  const { cluster, client, source, target } = startCluster(SEED, 'allkeys-lru');
+  const createIndex = ['FT.CREATE i SCHEMA t TAG'.split(' ')];
+  const writeDocuments = Array.from({ length: 250 + prng.below(50) }, (_, i) => {
+    const tags = Array.from({ length: 100 }, () => prng.below(1e9).toString(36)).join();
+    return ['HSET', SOURCE + i, 't', tags];
+  });
+  const [early, late] =
+    added === 'documents' ? [createIndex, writeDocuments] : [writeDocuments, createIndex];
+  const staying = Array.from({ length: 110 + prng.below(15) }, (_, i) => TARGET + i);
+  for (const key of staying) client.ask('SET', key, VALUE);
+  for (const command of early) client.ask(...command);
+  // These keys make the copy last until the late commands have run. The last one connects the client to the source.
+  for (let i = 0; i < 50; i++) client.ask('SET', `${SOURCE}plain${i}`, VALUE);
+
+  const { migrations } = source.slotMigration;
+  const goal = [{ shard: cluster.shards[1].name, slots: [[SLOT, SLOT] as const], isScaleIn }];
+  if (added === 'an index') delayBackfills(cluster, 1000 + prng.below(1000));
+  if (time === 'just before the copy') client.ask(...late[0]);
+  migrations.setGoal(goal);
+  if (time === 'during the copy') {
+    cluster.world.runUntilDone(() => source.slotMigration.ledger.leaving.size > 0, 1000);
+    client.sendAll(late, () => {});
+  }
+  const hasMoved = () => target.ownership.owns(SLOT);
+  cluster.pass(5000);
+  expect([hasMoved(), target.keyspace.statistics.evicted]).toEqual([false, 0]);
+  expect(migrations.status(0).lastFailure?.reason).toMatch(/no free memory/);
+
+  client.ask('DEL', ...staying);
+  expect(cluster.world.runUntilDone(hasMoved, 70_000)).toBe(true);
+  cluster.pass(500);
+  expect(client.ask('FT.SEARCH', 'i', '*', 'LIMIT', '0', '0')).toEqual([writeDocuments.length]);
+  expect(target.keyspace.statistics.evicted + source.keyspace.statistics.evicted).toBe(0);
+});
+
+test.each(['allkeys-lru', 'volatile-lru', 'noeviction'])(
+  `with %s, a scale-out relieves a source whose index does not fit (SEED=${SEED})`,
+  (policy) => {
+    const prng = new Prng(SEED);
+    const { cluster, client, source, target } = startCluster(SEED, policy);
+    while (source.keyspace.memoryBytes < LIMIT_BYTES * 0.5)
+      client.ask('SET', `{b}${prng.below(1e9)}`, VALUE);
+    for (let i = 0; i < 400; i++) {
+      const tags = Array.from({ length: 100 }, () => prng.below(1e9).toString(36)).join();
+      client.ask('HSET', SOURCE + i, 't', tags);
+    }
+    client.ask(...'FT.CREATE i SCHEMA t TAG'.split(' '));
+    const goal = [{ shard: cluster.shards[1].name, slots: [[SLOT, SLOT] as const] }];
+    cluster.pass(prng.below(2) * 1000);
+    source.slotMigration.migrations.setGoal(goal);
+    expect(cluster.world.runUntilDone(() => target.ownership.owns(SLOT), 10_000)).toBe(true);
+    cluster.pass(1000);
+    expect(target.keyspace.statistics.evicted).toBe(0);
+    expect([source, target].map(({ host }) => host.search.isBackfilling)).toEqual([false, false]);
   },
 );

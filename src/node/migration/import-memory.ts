@@ -42,6 +42,7 @@ type MemoryHost = Pick<
   | 'isFullCache'
   | 'releaseResident'
   | 'reserveResident'
+  | 'scaleOutAwaitsIndexes'
 >;
 
 export class ImportMemory {
@@ -122,8 +123,8 @@ export class ImportMemory {
     if (indexBytes === 0 && host.indexState === 'none') return '';
     this.#updateUnindexed();
     const earlierBytes = this.#unindexedBytes + preparedBytes;
-    // A scale-out does not wait for a backfill, which can take long.
-    if (earlierBytes === 0 || (earlierBytes === Infinity && !this.#isScaleIn)) return '';
+    const awaitsIndexes = this.#isScaleIn || host.scaleOutAwaitsIndexes;
+    if (earlierBytes === 0 || (earlierBytes === Infinity && !awaitsIndexes)) return '';
     return host.fitsIndexGrowth(indexBytes + earlierBytes, share) ? '' : INDEXING;
   }
 

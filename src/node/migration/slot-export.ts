@@ -5,7 +5,7 @@
  *
  *     starting  measure the keys' search index memory, and log the start of the migration
  *     offering  wait for the target to accept
- *     copying   send the keys while clients write to them
+ *     copying   send the keys while clients write to them, and then measure the index memory again
  *     settling  hold writes, send the rest, and send `prepare`, which makes the target verify its copy
  *     deciding  log the decision
  *     over      the decision is applied
@@ -27,7 +27,7 @@ import { CAPTURE_LEVEL } from '#protocol/capture/definition.ts';
 import { DigestRound } from './digest-round.ts';
 import { encodeMigrationEntry, type Span } from '#protocol/slots/entries.ts';
 import type { MigrationFrame } from './frames.ts';
-import type { Copy, IndexSize, MigrationHost } from './host.ts';
+import type { Copy, Digesting, IndexSize, MigrationHost } from './host.ts';
 import { Throttle } from './throttle.ts';
 import { RETRANSMIT_MS } from './timing.ts';
 
@@ -49,6 +49,8 @@ const LONGEST_HOLD_MS = 2000;
 const LONGEST_QUIET_MS = 5000;
 /** The export aborts if the target does not respond for this long. */
 const LONGEST_SILENCE_MS = 10_000;
+
+const SIZE_UNKNOWN = 'the size of the slots is unknown until the search indexes are built';
 
 type Phase = 'starting' | 'offering' | 'copying' | 'settling' | 'deciding' | 'over';
 
@@ -85,7 +87,7 @@ export class SlotExport {
   /** The time that it took to measure the search indexes. */
   measuredMs = 0;
   readonly #host: MigrationHost;
-  /** Null once {@link #indexBytes} is known. */
+  /** The running measurement of {@link #indexBytes}, or null. */
   #measuring: Steps<IndexSize> | null;
   #indexBytes = 0;
   /** The log index of the awaited entry, or 0 if it has not been proposed yet. */
@@ -226,14 +228,21 @@ export class SlotExport {
       return false;
     }
     this.#measuring = null;
-    this.#indexBytes = step.value.bytes;
     this.measuredMs = nowMs - this.#receivedMs;
     this.#receivedMs = nowMs;
-    // A scale-out must not wait, because it is the remedy for an index that does not fit.
-    if (step.value.isComplete || !this.slice.isScaleIn) return true;
-    this.failure = 'the size of the slots is unknown until the search indexes are built';
+    if (this.#acceptsSize(step.value)) return true;
+    this.failure = SIZE_UNKNOWN;
     this.phase = 'over';
     return false;
+  }
+
+  /** Stores the result of a measurement. Returns false if the export must wait for a backfill. */
+  #acceptsSize({ bytes, isComplete }: IndexSize): boolean {
+    this.#indexBytes = bytes;
+    const { indexState, scaleOutAwaitsIndexes } = this.#host;
+    // A current index is incomplete only after a failed allocation, and nothing but a query rebuilds it.
+    const scaleOutWaits = scaleOutAwaitsIndexes && indexState !== 'current';
+    return isComplete || !(this.slice.isScaleIn || scaleOutWaits);
   }
 
   #start(): void {
@@ -264,6 +273,8 @@ export class SlotExport {
     // Skip the throttle while writes are held.
     if (!this.holds && !this.#throttle.allows(nowMs, this.#host.commandCount)) return;
     this.#isCopied = copy.step(LOAD_BYTES, false);
+    // Clients may have added documents or indexes since the first measurement.
+    if (this.#isCopied) this.#measuring = this.#host.measureIndexes(this.slice);
     this.#cut();
     this.#throttle.copied(this.#pieces.at(-1)?.piece ?? 0, nowMs);
     if (copy.needsWritePause && !this.holds) this.#hold(nowMs);
@@ -361,15 +372,29 @@ export class SlotExport {
 
   /** Advances the digest round of the current phase. Returns true when it is complete. */
   #isDigested(nowMs: number): boolean {
-    const { first, last, to } = this.slice;
-    this.#round ??= new DigestRound(this.#host, this.#host.keys.startDigestPass(first, last), to, {
+    this.#round ??= new DigestRound(this.#host, this.#startOwnPass(), this.slice.to, {
       type: 'digest',
       ...this.#name,
       pieces: this.#nextPiece - 1,
     });
     const isDone = this.#round.run(nowMs);
     this.#heldMs = Math.max(this.#heldMs, this.#round.workedMs);
-    return isDone;
+    return isDone && this.phase !== 'deciding';
+  }
+
+  /** The second measurement is part of a digest round, whose frames keep both shards from timing out. */
+  #startOwnPass(): Digesting {
+    const pass = this.#host.keys.startDigestPass(this.slice.first, this.slice.last);
+    return { step: (maxBytes) => this.#isMeasuredAgain() && pass.step(maxBytes) };
+  }
+
+  #isMeasuredAgain(): boolean {
+    const step = this.#measuring?.next();
+    if (step === undefined) return true;
+    if (step.done !== true) return false;
+    this.#measuring = null;
+    if (!this.#acceptsSize(step.value)) this.#abort(SIZE_UNKNOWN);
+    return true;
   }
 
   /** Sends `prepare` once the target has committed all pieces. */

@@ -66,6 +66,7 @@ export function testHost(isSure: boolean, digesting: Digesting = { step: () => t
     reserveResident: () => false,
     releaseResident: () => {},
     indexState: 'none',
+    scaleOutAwaitsIndexes: false,
     // oxlint-disable-next-line require-yield -- There are no indexes to measure.
     *measureIndexes() {
       return { bytes: 0, isComplete: true };
