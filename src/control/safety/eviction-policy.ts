@@ -15,6 +15,10 @@ const SCOPES = ['noeviction', 'volatile-', 'allkeys-'];
 /** The event that ends the wait of {@link needsPendingShards}. */
 export const SLOTS_MIGRATED = 'every shard has its slots';
 
+export function hasEvictionPolicy(parameters: Parameters): boolean {
+  return scopeOf(parameters) > 0;
+}
+
 /** Returns `wanted` with the applied policy, or null if the wanted policy can evict no additional key. */
 export function withoutWiderEviction(wanted: Parameters, applied: Parameters): Parameters | null {
   if (scopeOf(wanted) <= scopeOf(applied)) return null;

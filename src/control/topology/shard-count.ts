@@ -30,6 +30,8 @@ export interface ObservedShape {
   readonly going: readonly string[];
   /** An external reason why the shard count must not change; '' for none. */
   readonly blocker: string;
+  /** True if the specified or the applied `maxmemory-policy` evicts keys. It matters only for members of 0.2.0. */
+  readonly mayEvict?: boolean;
 }
 
 /** @param subject names the count in a refusal */
@@ -107,7 +109,7 @@ function hasBegun(
 }
 
 function evaluate(
-  { records, members, blocker }: ObservedShape,
+  { records, members, blocker, mayEvict = false }: ObservedShape,
   numShards: number,
 ): ShardsDecision['refusal'] {
   const waits = (message: string) => ({ reason: 'ShardsWait', message }) as const;
@@ -127,9 +129,20 @@ function evaluate(
     return waits(FOLLOWING_PAUSE);
   if (numShards >= shards.length) return null;
   const message = whyTooFew(primaries, numShards);
-  if (message === '' && primaries.some(({ isBuildingIndexes }) => isBuildingIndexes === true))
+  if (message !== '') return { reason: 'DataTooLarge', message };
+  if (primaries.some(({ isBuildingIndexes }) => isBuildingIndexes === true))
     return waits('the data size is unknown until the search indexes are built');
-  return message === '' ? null : { reason: 'DataTooLarge', message };
+  const old = mayEvict ? members.find(evictsForImports) : undefined;
+  if (old === undefined) return null;
+  return waits(
+    `${old.name} runs version ${old.status?.version}, which can evict keys in a scale-in; ` +
+      'upgrade the members or set maxmemory-policy to noeviction',
+  );
+}
+
+/** The versions that do not report their policy also lack the memory checks of a slot import. */
+function evictsForImports({ kind, status }: ObservedShape['members'][number]): boolean {
+  return kind === 'data' && status?.formed === true && status.maxmemoryPolicy === undefined;
 }
 
 /** A cluster with several shards always runs in cluster mode, because no single primary has all keys. */

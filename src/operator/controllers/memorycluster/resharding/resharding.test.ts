@@ -243,3 +243,28 @@ test('a shard whose bootstrap record was deleted keeps its members', () => {
   );
   expect(events.map(({ reason }) => reason)).not.toContain('ShardRemoved');
 });
+
+test.each(
+  ['noeviction', 'volatile-lru', 'ALLKEYS-LFU'].flatMap((policy) =>
+    [1, 3].flatMap((numShards) => [true, false].map((isOld) => ({ policy, numShards, isOld }))),
+  ),
+)(
+  'only a scale-in that could evict keys waits for members of 0.2.0: $policy, $numShards shards, isOld=$isOld',
+  ({ policy, numShards, isOld }) => {
+    const reported = isOld ? { version: '0.2.0' } : { maxmemoryPolicy: policy };
+    const cluster = new Cluster(2, { moves: IDLE, ...reported });
+    const parameters = { 'maxmemory-policy': policy };
+    cluster.desiredShards(2, { parameters });
+    cluster.settle();
+    cluster.desiredShards(numShards, { parameters });
+    cluster.settle();
+    const waits = isOld && numShards === 1 && policy !== 'noeviction';
+    const message = condition(cluster.last.status, 'Accepted')?.message ?? '';
+    expect(message.includes('runs version 0.2.0, which can evict keys')).toBe(waits);
+    expect(Object.keys(cluster.sizes())).toHaveLength(waits ? 2 : numShards);
+
+    cluster.desiredShards(numShards);
+    cluster.settle();
+    expect(Object.keys(cluster.sizes())).toHaveLength(numShards);
+  },
+);
