@@ -15,7 +15,7 @@ export async function catchMutant(mutant: string, first: number, jobs: number): 
   patchedSources(mutant); // Throws if a patch no longer matches, which must not count as a catch.
   const { workload = 'shard' } = MUTANTS.find(({ name }) => name === mutant) ?? {};
   let caught: { readonly seed: number; readonly by: string } | null = null;
-  // A thread that stalls or fails to load rejects, because that is no evidence against the mutant.
+  // A worker that stalls or fails to load rejects, because that is no evidence against the mutant.
   await runSeeds({
     first,
     seeds: MAX_SEEDS,

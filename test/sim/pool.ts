@@ -1,9 +1,13 @@
-/** Runs simulator seeds on a pool of worker threads. */
-import { Worker } from 'node:worker_threads';
+/**
+ * Runs simulator seeds on a pool of child processes. A fatal V8 error in a worker thread would also end the caller,
+ * and SIGKILL stops a busy process at any point without running its teardown.
+ */
+import { fork } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import type { RunResult } from './run.ts';
-import type { SeedRange, WorkerData } from './worker.ts';
+import type { SeedRange, Workload } from './worker.ts';
 
-/** The number of seeds that a thread receives at a time. */
+/** The number of seeds that a worker receives at a time. */
 const SEEDS_PER_REQUEST = 4;
 /**
  * A seed normally takes a fraction of a second. One that uses this much CPU time is in an endless loop. The elapsed time
@@ -18,60 +22,57 @@ export interface PoolOptions {
   readonly jobs: number;
   /** The name of the mutant, or '' for none. */
   readonly mutant: string;
-  readonly workload: WorkerData['workload'];
+  readonly workload: Workload;
   /** Called with each result. Return false to stop the run. */
   readonly onResult: (result: RunResult) => boolean;
 }
 
-/** Runs all seeds. Resolves when they are done or `onResult` returns false. Rejects if a thread fails. */
+/** Runs all seeds. Resolves when they are done or `onResult` returns false. Rejects if a worker fails. */
 export async function runSeeds(options: PoolOptions): Promise<void> {
   const { first, seeds, jobs, mutant, workload, onResult } = options;
   let next = first;
   const end = first + seeds;
-  let over = false;
+  const over = new AbortController();
   const take = (): SeedRange | null => {
-    if (over || next >= end) return null;
+    if (over.signal.aborted || next >= end) return null;
     const range = { first: next, count: Math.min(SEEDS_PER_REQUEST, end - next) };
     next += range.count;
     return range;
   };
   const onWorkerResult = (result: RunResult): void => {
-    if (!over && !onResult(result)) over = true;
+    if (!over.signal.aborted && !onResult(result)) over.abort();
   };
-  const threads = Array.from({ length: Math.min(jobs, seeds) }, () =>
-    runThread({ mutant, workload }, take, onWorkerResult, () => over),
+  const workers = Array.from({ length: Math.min(jobs, seeds) }, () =>
+    runWorker([workload, mutant], take, onWorkerResult, over.signal),
   );
-  await Promise.all(threads);
+  try {
+    await Promise.all(workers);
+  } finally {
+    over.abort();
+  }
 }
 
-/** Runs one worker thread until no seeds are left, or another thread has ended the run. */
-function runThread(
-  workerData: WorkerData,
+/** Runs one worker until no seeds are left, or the run is over. */
+function runWorker(
+  words: readonly string[],
   take: () => SeedRange | null,
   onResult: (result: RunResult) => void,
-  isOver: () => boolean,
+  over: AbortSignal,
 ): Promise<void> {
-  const worker = new Worker(new URL('./worker.ts', import.meta.url), { workerData });
+  const child = fork(new URL('./worker.ts', import.meta.url), words, {
+    execArgv: [],
+    stdio: ['ignore', 'inherit', 'pipe', 'ipc'],
+  });
+  let stderr = '';
+  child.stderr?.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
   let left = 0;
-  let running = '';
+  let seed = 0;
+  let startMs = 0;
   let failure: Error | null = null;
-  let timer: NodeJS.Timeout | undefined;
-  const stop = (): void => {
-    clearInterval(timer);
-    void worker.terminate();
-  };
-  const watch = (seed: number): void => {
-    clearInterval(timer);
-    running = `seed ${seed}`;
-    let startMs: number | undefined;
-    const check = ({ user, system }: NodeJS.CpuUsage): void => {
-      const usedMs = (user + system) / 1000;
-      startMs ??= usedMs;
-      if (usedMs - startMs > STUCK_CPU_MS) failure = new Error(`seed ${seed} does not end`);
-      if (failure !== null || isOver()) stop();
-    };
-    // The request fails if the thread has not started yet, or has exited.
-    timer = setInterval(() => void worker.cpuUsage().then(check, () => {}), WATCH_INTERVAL_MS);
+  const stop = (): void => void child.kill('SIGKILL');
+  const begin = (one: number): void => {
+    seed = one;
+    startMs = cpuMs(child.pid);
   };
   const sendNext = (): void => {
     const range = take();
@@ -80,24 +81,42 @@ function runThread(
       return;
     }
     left = range.count;
-    watch(range.first);
-    worker.postMessage(range);
+    begin(range.first);
+    // The `close` event reports a worker that has exited.
+    child.send(range, () => {});
   };
+  const timer = setInterval(() => {
+    if (child.killed || cpuMs(child.pid) - startMs <= STUCK_CPU_MS) return;
+    failure = new Error(`seed ${seed} does not end`);
+    stop();
+  }, WATCH_INTERVAL_MS);
+  over.addEventListener('abort', stop);
   return new Promise((resolve, reject) => {
-    worker.on('message', (result: RunResult) => {
+    child.on('message', (result: RunResult) => {
       onResult(result);
-      left--;
-      if (left === 0 || isOver()) sendNext();
-      else watch(result.seed + 1);
+      if (--left === 0) sendNext();
+      else begin(result.seed + 1);
     });
-    worker.on('error', (cause) => {
-      failure = new Error(`a thread fails at ${running}: ${String(cause)}`, { cause });
-    });
-    worker.on('exit', () => {
+    child.on('error', reject);
+    child.on('close', (code, signal) => {
       clearInterval(timer);
+      if (!child.killed)
+        failure = new Error(`a worker exited with ${signal ?? code} at seed ${seed}: ${stderr}`);
       if (failure === null) resolve();
       else reject(failure);
     });
     sendNext();
   });
+}
+
+/** Returns the CPU time of a process, or 0 if it has exited. Only Linux reports it; elsewhere, the elapsed time counts. */
+function cpuMs(pid: number | undefined): number {
+  if (process.platform !== 'linux') return performance.now();
+  try {
+    // Fields 14 and 15 are the user and system time, in hundredths of a second.
+    const fields = readFileSync(`/proc/${pid}/stat`, 'latin1').split(') ')[1].split(' ');
+    return (Number(fields[11]) + Number(fields[12])) * 10;
+  } catch {
+    return 0;
+  }
 }

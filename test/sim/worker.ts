@@ -1,8 +1,7 @@
 /**
- * A worker thread that receives ranges of simulator seeds and returns their results. If a mutant is given, the thread
- * plants it before it loads any product code.
+ * A child process that receives ranges of simulator seeds and returns their results. Its arguments are a workload and
+ * the name of a mutant, '' for none. It plants the mutant before it loads any product code.
  */
-import { parentPort, workerData } from 'node:worker_threads';
 import { plant } from './plant.ts';
 import type { RunResult } from './run.ts';
 
@@ -18,13 +17,7 @@ export interface SeedRange {
  */
 export type Workload = 'shard' | 'tiered' | 'moves' | 'search' | 'capture' | 'following';
 
-export interface WorkerData {
-  /** The name of a mutant, '' for none. */
-  readonly mutant: string;
-  readonly workload: Workload;
-}
-
-const { mutant, workload } = workerData as WorkerData;
+const [workload, mutant] = process.argv.slice(2) as [Workload, string];
 if (mutant !== '') plant(mutant);
 const { runMigrationSeed } = await import('./migration/run.ts');
 const { runSeed } = await import('./run.ts');
@@ -36,8 +29,8 @@ function run(seed: number): RunResult {
   return workload === 'shard' ? runSeed(seed) : runMigrationSeed(seed, null, workload);
 }
 
-parentPort?.on('message', ({ first, count }: SeedRange) => {
+process.on('message', ({ first, count }: SeedRange) => {
   for (let seed = first; seed < first + count; seed++) {
-    parentPort?.postMessage(run(seed));
+    process.send?.(run(seed));
   }
 });
