@@ -23,7 +23,7 @@ function isExpected(skip: string): boolean {
 export function failuresOf({ planned, files, succeeded, isComplete }: Observed): string[] {
   const failed = namesOf(files, 'failed');
   const skipped = isComplete ? namesOf(files, 'skipped').filter((name) => !isExpected(name)) : [];
-  // Type errors, unhandled rejections and a failed global setup belong to no test.
+  // Type errors and a failed global setup belong to no test.
   if (!succeeded && failed.length === 0) return ['the test command failed outside a test'];
   const ran = files.filter((file) => file.passed + file.failed.length + file.skipped.length > 0);
   const absent = planned.filter((path) => !ran.some((file) => file.path === path));

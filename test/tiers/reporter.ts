@@ -3,7 +3,7 @@
  * `HOLDFAST_TEST_RESULTS` names a file, the reporter also writes the results there, for run-part.ts.
  */
 import { writeFileSync } from 'node:fs';
-import type { Reporter, TestCase, TestModule, Vitest } from 'vitest/node';
+import type { Reporter, SerializedError, TestCase, TestModule, Vitest } from 'vitest/node';
 import { describeSkips, type FileResult, section, slowestFiles } from './results.ts';
 
 const OTHER_TIERS = [
@@ -30,10 +30,10 @@ export class TierReporter implements Reporter {
     process.stdout.write(`failed: ${test.module.relativeModuleId} > ${failureOf(test)}\n`);
   }
 
-  onTestRunEnd(modules: readonly TestModule[]): void {
+  onTestRunEnd(modules: readonly TestModule[], errors: readonly SerializedError[]): void {
     const files = modules.map(resultOf);
     const path = process.env['HOLDFAST_TEST_RESULTS'];
-    if (path !== undefined) writeFileSync(path, JSON.stringify(files));
+    if (path !== undefined) writeFileSync(path, JSON.stringify([...files, ...unhandled(errors)]));
     // Vitest reports the tests that `-t` leaves out as skipped.
     const skipped = this.#isFilteredByName ? [] : describeSkips(files);
     const lines = [
@@ -56,9 +56,20 @@ function resultOf(module: TestModule): FileResult {
     failed: [
       ...errors.map(({ message }) => `outside a test: ${oneLine(message)}`),
       ...[...module.children.allTests('failed')].map(failureOf),
+      ...[...module.children.allTests('pending')].map(
+        ({ fullName }) => `${fullName}: did not finish`,
+      ),
     ],
     skipped: [...module.children.allTests('skipped')].map(nameOf),
   };
+}
+
+/** Unhandled rejections and crashed workers belong to no file. */
+function unhandled(errors: readonly SerializedError[]): FileResult[] {
+  const failed = errors.map(({ message, cause }) => oneLine(`${message} ${cause?.message ?? ''}`));
+  return failed.length === 0
+    ? []
+    : [{ path: 'vitest', durationMs: 0, passed: 0, failed, skipped: [] }];
 }
 
 function failureOf(test: TestCase): string {
