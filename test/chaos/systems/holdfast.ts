@@ -71,6 +71,7 @@ export class Holdfast implements System, Administration {
   /** The shards that have lost no volume since the last recovery. */
   #intact = new Set<string>();
   #desired: Desired;
+  #hasScaledIn = false;
 
   constructor(given: HoldfastOptions) {
     const { folder, timeline, options, programs } = given;
@@ -263,6 +264,7 @@ export class Holdfast implements System, Administration {
     const { timeline } = this.#options;
     this.#members.onEvent(cluster, event);
     if (event.type === 'gone') this.#intact.delete(event.name.replace(/-\d+$/, ''));
+    this.#hasScaledIn ||= event.type === 'retired';
     // No fault damages synced data, or lasts long enough for the liveness probe.
     if (['blocked', 'damaged', 'stuck', 'disk-gone'].includes(event.type)) {
       timeline.violation(`${cluster.name}: ${JSON.stringify(event)}`);
@@ -282,9 +284,17 @@ export class Holdfast implements System, Administration {
     return isRefused && this.#members.outdated.length > 0;
   }
 
+  /** The workloads' data keeps growing, so the size checks may refuse any scale-in but the first. */
+  async #revertRefusedScaleIn(): Promise<void> {
+    const isTooLarge = this.#main.observation?.refused.includes('cannot spill') === true;
+    if (!isTooLarge || !this.#hasScaledIn || this.#desired.numShards !== 2) return;
+    this.#options.timeline.log(`reverting a refused scale-in, ${await this.reshard()}`);
+  }
+
   #untilHealthy(): Promise<void> {
     return eventually('all members to be ready and resharding to end', async () => {
       await Promise.all(this.#clusters.map((cluster) => cluster.refresh()));
+      await this.#revertRefusedScaleIn();
       const reasons = this.#clusters.flatMap(({ observation: seen }) =>
         seen === null
           ? 'no status'
