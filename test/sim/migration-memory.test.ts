@@ -20,6 +20,15 @@ const [SOURCE, TARGET] = ['{k}', '{a}'];
 const slotOf = (tag: string) => slotOfKey(utf8(tag), 0, tag.length);
 const SLOT = slotOf(SOURCE);
 
+function setPolicy(cluster: SimCluster, policy: string, revision: number) {
+  const settings = { ...OPEN_ACCESS, revision, parameters: { 'maxmemory-policy': policy } };
+  for (const shard of cluster.shards) {
+    invariant(shard.primary !== undefined, 'the shard has a primary');
+    void shard.ask(shard.primary, (one) => one.propose(settings));
+  }
+  cluster.pass(500);
+}
+
 /** The last shard is the target, and the others share the first half of the slots. */
 function startCluster(seed: number, policy: string, sourceCount = 1, isTiered = false) {
   const size = 8192 / sourceCount;
@@ -32,12 +41,7 @@ function startCluster(seed: number, policy: string, sourceCount = 1, isTiered = 
     ...(isTiered && { isTiered, residentBytes: LIMIT_BYTES }),
   });
   cluster.ready();
-  const settings = { ...OPEN_ACCESS, revision: 2, parameters: { 'maxmemory-policy': policy } };
-  for (const shard of cluster.shards) {
-    invariant(shard.primary !== undefined, 'the shard has a primary');
-    void shard.ask(shard.primary, (one) => one.propose(settings));
-  }
-  cluster.pass(500);
+  setPolicy(cluster, policy, 2);
   const primaries = cluster.shards.flatMap(({ primary }) => primary?.member ?? []);
   invariant(primaries.length === sourceCount + 1, 'all shards have a primary');
   const [sources, target] = [primaries.slice(0, -1), primaries[sourceCount]];
@@ -376,24 +380,34 @@ test.each([
   expect(target.keyspace.statistics.evicted + source.keyspace.statistics.evicted).toBe(0);
 });
 
-test.each(['allkeys-lru', 'volatile-lru', 'noeviction'])(
-  `with %s, a scale-out relieves a source whose index does not fit (SEED=${SEED})`,
+test.each(['volatile-lru', 'allkeys-lru'])(
+  `with %s, slots whose index does not fit their source migrate only after a change to noeviction (SEED=${SEED})`,
   (policy) => {
     const prng = new Prng(SEED);
     const { cluster, client, source, target } = startCluster(SEED, policy);
-    while (source.keyspace.memoryBytes < LIMIT_BYTES * 0.5)
+    // No write makes the source evict keys, so its backfill pauses after a part of the documents.
+    while (source.keyspace.memoryBytes < LIMIT_BYTES * 0.75)
       client.ask('SET', `{b}${prng.below(1e9)}`, VALUE);
-    for (let i = 0; i < 400; i++) {
+    for (let i = 400 + prng.below(100); i > 0; i--) {
       const tags = Array.from({ length: 100 }, () => prng.below(1e9).toString(36)).join();
       client.ask('HSET', SOURCE + i, 't', tags);
     }
+    const staying = Array.from({ length: 100 }, (_, i) => TARGET + i);
+    for (const key of staying) client.ask('SET', key, VALUE, 'EX', '9999');
     client.ask(...'FT.CREATE i SCHEMA t TAG'.split(' '));
-    const goal = [{ shard: cluster.shards[1].name, slots: [[SLOT, SLOT] as const] }];
-    cluster.pass(prng.below(2) * 1000);
-    source.slotMigration.migrations.setGoal(goal);
-    expect(cluster.world.runUntilDone(() => target.ownership.owns(SLOT), 10_000)).toBe(true);
     cluster.pass(1000);
-    expect(target.keyspace.statistics.evicted).toBe(0);
-    expect([source, target].map(({ host }) => host.search.isBackfilling)).toEqual([false, false]);
+    const { migrations } = source.slotMigration;
+    migrations.setGoal([{ shard: cluster.shards[1].name, slots: [[SLOT, SLOT]] }]);
+    const hasMoved = () => target.ownership.owns(SLOT);
+    cluster.pass(5000);
+    client.ask('SET', `${TARGET}small`, 'x');
+    expect([hasMoved(), target.keyspace.statistics.evicted]).toEqual([false, 0]);
+    expect(migrations.status(0).lastFailure?.reason).toMatch(/set maxmemory-policy to noeviction/);
+
+    setPolicy(cluster, 'noeviction', 3);
+    expect(cluster.world.runUntilDone(hasMoved, 10_000)).toBe(true);
+    cluster.pass(1000);
+    expect(source.host.search.isBackfilling).toBe(false);
+    expect(client.ask('EXISTS', ...staying)).toBe(staying.length);
   },
 );

@@ -71,6 +71,8 @@ export interface MigrationHost {
   readonly hasCapacity: boolean;
   /** True if the memory is nearly full, and the eviction policy permits evicting some key. */
   readonly isFullCache: boolean;
+  /** False under `noeviction`. All shards have the same policy. */
+  readonly hasEvictionPolicy: boolean;
   /** The number of evicted keys so far. */
   readonly evictedKeys: number;
   /** True if the keys, including staged ones, are known to exceed this share of the memory limit. */
@@ -88,11 +90,6 @@ export interface MigrationHost {
   releaseResident(): void;
   /** Indexes are `building` until they have seen all keys once, and `behind` after slots have arrived or left. */
   readonly indexState: 'none' | 'building' | 'behind' | 'current';
-  /**
-   * True if a scale-out must wait for a backfill, because an index of unknown size could evict keys. It is false on a
-   * full shard, for which the scale-out is the remedy.
-   */
-  readonly scaleOutAwaitsIndexes: boolean;
   /** Measures the memory that the keys of these slots would take in another shard's search indexes. */
   measureIndexes(slots: Span): Steps<IndexSize>;
   /** Proposes a ledger entry. Returns its log index, or 0 if proposals are not accepted now. */

@@ -7,7 +7,8 @@
  * between two evictions that are at least ten seconds apart.
  *
  * Search indexes grow only after the target owns the keys, when it can no longer drop them. The source therefore
- * reports their index memory, and the target counts it until its indexes have caught up.
+ * reports their index memory, and the target counts it until its indexes have caught up. That amount is unknown during
+ * a backfill. Only a scale-out under `noeviction` continues then, because it is the remedy for an index that does not fit.
  *
  * With data tiering, only spills reveal how much memory they can free. The target therefore frees the memory for the
  * indexes and for client writes before it accepts the keys.
@@ -38,11 +39,11 @@ type MemoryHost = Pick<
   | 'exceeds'
   | 'fitsIndexGrowth'
   | 'hasCapacity'
+  | 'hasEvictionPolicy'
   | 'indexState'
   | 'isFullCache'
   | 'releaseResident'
   | 'reserveResident'
-  | 'scaleOutAwaitsIndexes'
 >;
 
 export class ImportMemory {
@@ -123,7 +124,7 @@ export class ImportMemory {
     if (indexBytes === 0 && host.indexState === 'none') return '';
     this.#updateUnindexed();
     const earlierBytes = this.#unindexedBytes + preparedBytes;
-    const awaitsIndexes = this.#isScaleIn || host.scaleOutAwaitsIndexes;
+    const awaitsIndexes = this.#isScaleIn || host.hasEvictionPolicy;
     if (earlierBytes === 0 || (earlierBytes === Infinity && !awaitsIndexes)) return '';
     return host.fitsIndexGrowth(indexBytes + earlierBytes, share) ? '' : INDEXING;
   }

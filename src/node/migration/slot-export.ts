@@ -51,6 +51,7 @@ const LONGEST_QUIET_MS = 5000;
 const LONGEST_SILENCE_MS = 10_000;
 
 const SIZE_UNKNOWN = 'the size of the slots is unknown until the search indexes are built';
+const SCALE_OUT_REMEDY = 'to migrate them now, set maxmemory-policy to noeviction';
 
 type Phase = 'starting' | 'offering' | 'copying' | 'settling' | 'deciding' | 'over';
 
@@ -230,19 +231,17 @@ export class SlotExport {
     this.#measuring = null;
     this.measuredMs = nowMs - this.#receivedMs;
     this.#receivedMs = nowMs;
-    if (this.#acceptsSize(step.value)) return true;
-    this.failure = SIZE_UNKNOWN;
-    this.phase = 'over';
-    return false;
+    this.failure = this.#takeSize(step.value);
+    if (this.failure !== '') this.phase = 'over';
+    return this.failure === '';
   }
 
-  /** Stores the result of a measurement. Returns false if the export must wait for a backfill. */
-  #acceptsSize({ bytes, isComplete }: IndexSize): boolean {
+  /** Stores the result of a measurement. Returns why the export must wait for a backfill, or ''. */
+  #takeSize({ bytes, isComplete }: IndexSize): string {
     this.#indexBytes = bytes;
-    const { indexState, scaleOutAwaitsIndexes } = this.#host;
-    // A current index is incomplete only after a failed allocation, and nothing but a query rebuilds it.
-    const scaleOutWaits = scaleOutAwaitsIndexes && indexState !== 'current';
-    return isComplete || !(this.slice.isScaleIn || scaleOutWaits);
+    if (isComplete) return '';
+    if (this.slice.isScaleIn) return SIZE_UNKNOWN;
+    return this.#host.hasEvictionPolicy ? `${SIZE_UNKNOWN}; ${SCALE_OUT_REMEDY}` : '';
   }
 
   #start(): void {
@@ -393,7 +392,8 @@ export class SlotExport {
     if (step === undefined) return true;
     if (step.done !== true) return false;
     this.#measuring = null;
-    if (!this.#acceptsSize(step.value)) this.#abort(SIZE_UNKNOWN);
+    const reason = this.#takeSize(step.value);
+    if (reason !== '') this.#abort(reason);
     return true;
   }
 

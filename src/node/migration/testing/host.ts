@@ -66,12 +66,12 @@ export function testHost(isSure: boolean, digesting: Digesting = { step: () => t
     reserveResident: () => false,
     releaseResident: () => {},
     indexState: 'none',
-    scaleOutAwaitsIndexes: false,
     // oxlint-disable-next-line require-yield -- There are no indexes to measure.
     *measureIndexes() {
       return { bytes: 0, isComplete: true };
     },
     isFullCache: false,
+    hasEvictionPolicy: false,
     evictedKeys: 0,
     isConfirmedLeader: () => isSure,
     propose: (payload) => proposed.push(decodeMigrationEntry(payload)),

@@ -59,8 +59,6 @@ const NO_LIBRARIES = new Uint8Array(0);
 const LEVEL = 4;
 /** Eviction keeps a cache above this share of its limit. */
 const FULL_SHARE = 0.9;
-/** Above this share of the limit, a backfill is about to pause or to evict keys. */
-const EXHAUSTED_SHARE = 0.98;
 
 export class SlotMigration implements MigrationHost {
   readonly shard: string;
@@ -209,10 +207,8 @@ export class SlotMigration implements MigrationHost {
     return search.isBackfilling ? 'behind' : 'current';
   }
 
-  get scaleOutAwaitsIndexes(): boolean {
-    const { eviction, tier } = this.keys;
-    const cannotSpill = tier !== null && (tier.isExhausted || tier.isFull);
-    return !eviction.isOff && !cannotSpill && !this.exceeds(EXHAUSTED_SHARE);
+  get hasEvictionPolicy(): boolean {
+    return !this.keys.eviction.isOff;
   }
 
   *measureIndexes({ first, last }: Span): Steps<IndexSize> {
