@@ -3,7 +3,7 @@
  * Every reconcile recomputes the plan. The primaries run the migrations, so the caller may crash at any time. The
  * functions are pure.
  */
-import type { MigrationGoal, MigrationStatus } from '#protocol/admin/wire.ts';
+import type { MemberStatus, MigrationGoal, MigrationStatus } from '#protocol/admin/wire.ts';
 import { parseSlotRange, SLOT_COUNT } from '#base/slot.ts';
 import {
   balance,
@@ -12,7 +12,7 @@ import {
   type Owner,
   slotsToMigrate,
 } from './assignment/balance.ts';
-import { roomBytesOf, totalBytes } from './capacity.ts';
+import { isNearlyFull, roomBytesOf, totalBytes, usableBytes } from './capacity.ts';
 import { checkScaleIn } from './assignment/scale-in.ts';
 import type { SeenMember, ShardView } from './shard.ts';
 import {
@@ -211,6 +211,8 @@ export function planResharding(
     if (isOutdated) return { ...held, blocker, toDivide };
     if (blocker !== '') return { ...held, blocker, isRefused: true };
   }
+  if (!isLeaving && division !== null && isOutgrown(division, primaries, transfers))
+    return { ...held, toDivide };
   // An empty goal cancels an earlier one that is now obsolete.
   const goals = new Map<string, readonly MigrationGoal[]>(clearedGoals);
   for (const [name, targets] of transfers)
@@ -227,6 +229,9 @@ export function planResharding(
 /** Up to this much data, equal slot counts are as good as any other assignment. */
 const LITTLE_BYTES = 16 * 2 ** 20;
 
+/** A scale-out measures again after the data has grown by this share of one shard's memory. */
+const OUTGROWN_SHARE = 0.1;
+
 /** A failed migration is reported for this long. */
 const REPORT_FAILURE_MS = 60_000;
 
@@ -239,6 +244,28 @@ export function whyCannotMigrate(
     return `${name} runs version ${status.version}, which cannot migrate slots`;
   }
   return '';
+}
+
+/**
+ * True if a scale-out sends slots to a nearly full shard while another has room, because the data has grown since it was
+ * measured. Search indexes that were incomplete then can multiply its size.
+ */
+function isOutgrown(
+  { sizes }: SlotAssignment,
+  primaries: ReadonlyMap<string, MemberStatus>,
+  transfers: ReadonlyMap<string, readonly SlotTransfer[]>,
+): boolean {
+  const fills = [...primaries.values()];
+  // The memory usage counts the keys of a running slice twice.
+  if (sizes === undefined || fills.some(({ moves }) => isMigrating(moves))) return false;
+  // Members of 0.2.0 omit this field, and would return their cached sizes.
+  if (fills.some(({ maxmemoryPolicy }) => maxmemoryPolicy === undefined)) return false;
+  const targets = [...transfers.values()].flat().flatMap(({ shard }) => primaries.get(shard) ?? []);
+  return (
+    targets.some(isNearlyFull) &&
+    !fills.every(isNearlyFull) &&
+    totalBytes(fills) - sizes.memoryBytes > usableBytes(fills) * OUTGROWN_SHARE
+  );
 }
 
 /** No slots migrate while a shard is unavailable, because its share would go to the other shards. */

@@ -216,3 +216,38 @@ test('only the goals of a scale-in tell the targets to keep memory free', () => 
   };
   expect(flagsOf([first, ...others, empty])).toEqual(new Set([undefined]));
 });
+
+test(`a scale-out ends although the data grows unevenly after its measurement (SEED=${SEED})`, () => {
+  const prng = new Prng(SEED);
+  for (let round = 0; round < 10; round++) {
+    const count = 3 + prng.below(2);
+    const data = new Data();
+    // The measurement sees an index that covers only the first slots. The whole data fills up to 75% of all shards.
+    const indexed = 1000 + prng.below(4000);
+    const slotBytes = ((0.6 + prng.below(15) / 100) * LIMIT * count) / SLOT_COUNT;
+    data.bytes.fill(slotBytes / 8).fill(slotBytes, 0, indexed);
+    const owner = new Int16Array(SLOT_COUNT);
+    const observe = () =>
+      cluster(count, count, data, { maxmemoryPolicy: 'noeviction' }).map((shard, at) => {
+        const slots = [...owner.keys()].filter((slot) => owner[slot] === at);
+        const memoryBytes = slots.reduce((sum, slot) => sum + data.bytes[slot], 0);
+        Object.assign(shard.primary?.status ?? {}, { slots: slots.map(String), memoryBytes });
+        return shard;
+      });
+    let plan = settle(observe(), null, data.measure());
+    for (let pass = 0; pass < 10 && plan.goals.size > 0; pass++) {
+      const loads = observe().map(({ primary }) => primary?.status.memoryBytes ?? 0);
+      for (const { shard, slots } of [...plan.goals.values()].flat()) {
+        for (const [first, last] of slots) {
+          for (let slot = first; slot <= last && loads[+shard] + slotBytes < LIMIT; slot++) {
+            owner[slot] = +shard;
+            data.bytes[slot] = slotBytes;
+            loads[+shard] += slotBytes;
+          }
+        }
+      }
+      plan = settle(observe(), plan.division, data.measure());
+    }
+    expect(plan.slotsToGo).toBe(0);
+  }
+});
