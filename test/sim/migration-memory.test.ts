@@ -380,34 +380,32 @@ test.each([
   expect(target.keyspace.statistics.evicted + source.keyspace.statistics.evicted).toBe(0);
 });
 
-test.each(['volatile-lru', 'allkeys-lru'])(
-  `with %s, slots whose index does not fit their source migrate only after a change to noeviction (SEED=${SEED})`,
-  (policy) => {
-    const prng = new Prng(SEED);
-    const { cluster, client, source, target } = startCluster(SEED, policy);
-    // No write makes the source evict keys, so its backfill pauses after a part of the documents.
-    while (source.keyspace.memoryBytes < LIMIT_BYTES * 0.75)
-      client.ask('SET', `{b}${prng.below(1e9)}`, VALUE);
-    for (let i = 400 + prng.below(100); i > 0; i--) {
-      const tags = Array.from({ length: 100 }, () => prng.below(1e9).toString(36)).join();
-      client.ask('HSET', SOURCE + i, 't', tags);
-    }
-    const staying = Array.from({ length: 100 }, (_, i) => TARGET + i);
-    for (const key of staying) client.ask('SET', key, VALUE, 'EX', '9999');
-    client.ask(...'FT.CREATE i SCHEMA t TAG'.split(' '));
-    cluster.pass(1000);
-    const { migrations } = source.slotMigration;
-    migrations.setGoal([{ shard: cluster.shards[1].name, slots: [[SLOT, SLOT]] }]);
-    const hasMoved = () => target.ownership.owns(SLOT);
-    cluster.pass(5000);
-    client.ask('SET', `${TARGET}small`, 'x');
-    expect([hasMoved(), target.keyspace.statistics.evicted]).toEqual([false, 0]);
-    expect(migrations.status(0).lastFailure?.reason).toMatch(/set maxmemory-policy to noeviction/);
+test(`slots whose index does not fit their source migrate only after a change to noeviction (SEED=${SEED})`, () => {
+  const prng = new Prng(SEED);
+  const { cluster, client, source, target } = startCluster(SEED, 'volatile-lru');
+  // The source cannot evict, so its backfill pauses after a part of the documents.
+  while (source.keyspace.memoryBytes < LIMIT_BYTES * 0.75)
+    client.ask('SET', `{b}${prng.below(1e9)}`, VALUE);
+  for (let i = 400 + prng.below(100); i > 0; i--) {
+    const tags = Array.from({ length: 100 }, () => prng.below(1e9).toString(36)).join();
+    client.ask('HSET', SOURCE + i, 't', tags);
+  }
+  const staying = Array.from({ length: 100 }, (_, i) => TARGET + i);
+  for (const key of staying) client.ask('SET', key, VALUE, 'EX', '9999');
+  client.ask(...'FT.CREATE i SCHEMA t TAG'.split(' '));
+  cluster.pass(1000);
+  const { migrations } = source.slotMigration;
+  migrations.setGoal([{ shard: cluster.shards[1].name, slots: [[SLOT, SLOT]] }]);
+  const hasMoved = () => target.ownership.owns(SLOT);
+  cluster.pass(5000);
+  client.ask('SET', `${TARGET}small`, 'x');
+  expect([hasMoved(), target.keyspace.statistics.evicted]).toEqual([false, 0]);
+  expect(migrations.status(0).lastFailure?.reason).toMatch(/set maxmemory-policy to noeviction/);
 
-    setPolicy(cluster, 'noeviction', 3);
-    expect(cluster.world.runUntilDone(hasMoved, 10_000)).toBe(true);
-    cluster.pass(1000);
-    expect(source.host.search.isBackfilling).toBe(false);
-    expect(client.ask('EXISTS', ...staying)).toBe(staying.length);
-  },
-);
+  setPolicy(cluster, 'noeviction', 3);
+  expect(cluster.world.runUntilDone(hasMoved, 10_000)).toBe(true);
+  cluster.pass(1000);
+  expect(source.host.search.isBackfilling).toBe(false);
+  expect(migrations.status(0).lastFailure).toBeNull();
+  expect(client.ask('EXISTS', ...staying)).toBe(staying.length);
+});

@@ -116,7 +116,9 @@ function largeMigration() {
   };
   const migrate = (): string[] => {
     migrations.setGoal([{ shard: target.name, slots: [[slot, slot]] }]);
-    const isDone = (): boolean => target.primary?.member?.ownership.owns(slot) === true;
+    const isDone = (): boolean =>
+      target.primary?.member?.ownership.owns(slot) === true ||
+      migrations.status(0).lastFailure !== null;
     expect(cluster.world.runUntilDone(isDone, 30_000)).toBe(true);
     expect(migrations.status(0).lastFailure).toBeNull();
     return frames;

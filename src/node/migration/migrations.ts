@@ -258,9 +258,9 @@ export class Migrations {
   #exportEnded(slotExport: SlotExport, nowMs: number): void {
     this.#slotExport = null;
     const { failure, measuredMs } = slotExport;
-    if (failure === '') return;
-    this.#failure = { reason: failure, atMs: nowMs };
-    this.#retryAtMs = nowMs + PAUSE_MS + measuredMs * MEASURING_PAUSE_FACTOR;
+    // A failed slice is retried first, so a success ends the failure.
+    this.#failure = failure === '' ? null : { reason: failure, atMs: nowMs };
+    if (failure !== '') this.#retryAtMs = nowMs + PAUSE_MS + measuredMs * MEASURING_PAUSE_FACTOR;
   }
 
   /** Starts redirecting clients once the new owner has announced its ownership, or after a timeout. */

@@ -136,6 +136,7 @@ export interface MigrationStatus {
   } | null;
   /** The number of slots being imported from other shards. */
   readonly importing: number;
+  /** Null again once a slice has migrated, except on members of 0.2.0. */
   readonly lastFailure: { readonly reason: string; readonly agoMs: number } | null;
 }
 
