@@ -3,7 +3,7 @@
  * A policy that arrived first would evict keys that fit into the specified memory. Pure.
  */
 import type { MemberStatus } from '#protocol/admin/wire.ts';
-import { isNearlyFull } from '#control/topology/capacity.ts';
+import { usageOf } from '#control/topology/capacity.ts';
 import { primaryOf } from '#control/topology/shard.ts';
 import type { PlannedShard } from '#control/topology/shards.ts';
 
@@ -12,8 +12,10 @@ type Parameters = Readonly<Record<string, string>>;
 const POLICY = 'maxmemory-policy';
 /** The prefixes of the policies. Each can evict more keys than the one before. */
 const SCOPES = ['noeviction', 'volatile-', 'allkeys-'];
+/** A shard above this usage has no room for another slice. */
+const FULL = 0.95;
 /** The event that ends the wait of {@link needsPendingShards}. */
-export const SLOTS_MIGRATED = 'every shard has its slots';
+export const SLOTS_MIGRATED = `every shard has its slots or is over ${FULL * 100} % full`;
 
 export function hasEvictionPolicy(parameters: Parameters): boolean {
   return scopeOf(parameters) > 0;
@@ -44,7 +46,7 @@ export function needsPendingShards(
     const primary = primaryOf(seen)?.status;
     return {
       hasSlots: seen.some(({ status }) => (status?.slots.length ?? 0) > 0),
-      mayHaveRoom: primary === undefined || !isNearlyFull(primary),
+      mayHaveRoom: primary === undefined || usageOf([primary]) <= FULL,
     };
   });
   return (

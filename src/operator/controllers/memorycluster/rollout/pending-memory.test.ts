@@ -103,17 +103,22 @@ test.each([0.1, 0.79, 1])('the policy waits for a blocked scale-out at a fill of
   expect(cluster.observed.settings?.parameters).toEqual({ timeout: '30' });
 });
 
-test('the policy applies during a migration in which every shard is full', () => {
-  const cluster = new Cluster(1, { moves: IDLE, maxmemoryBytes: 2 ** 30, memoryBytes: 2 ** 30 });
-  cluster.settle();
-  cluster.desiredShards(2, EVICTS);
-  while (!cluster.sizes()['0002']) cluster.reconcile();
-  const { observed } = cluster;
-  cluster.observed = withMember(
-    observed,
-    changed(observed, 'shop-0002-001', { memoryBytes: 2 ** 30 }),
-  );
-  cluster.reconcile();
-  expect(cluster.sizes()['0002']).toBeLessThan(8192);
-  expect(cluster.observed.settings?.parameters).toEqual(EVICTS.parameters);
-});
+test.each([0.5, 0.81, 0.94, 0.96, 1])(
+  'the policy applies during a migration only if every shard is full: usage %d',
+  (usage) => {
+    const cluster = new Cluster(1, { moves: IDLE, maxmemoryBytes: 2 ** 30, memoryBytes: 2 ** 30 });
+    cluster.settle();
+    cluster.desiredShards(2, EVICTS);
+    while (!cluster.sizes()['0002']) cluster.reconcile();
+    const { observed } = cluster;
+    cluster.observed = withMember(
+      observed,
+      changed(observed, 'shop-0002-001', { memoryBytes: usage * 2 ** 30 }),
+    );
+    cluster.reconcile();
+    expect(cluster.sizes()['0002']).toBeLessThan(8192);
+    expect(cluster.observed.settings?.parameters).toEqual(
+      usage > 0.95 ? EVICTS.parameters : { timeout: '30' },
+    );
+  },
+);
