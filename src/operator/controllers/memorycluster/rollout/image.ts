@@ -23,10 +23,12 @@ export function decideImage(
   asked: string,
 ): ImageDecision {
   const imageOf = (set: KubeObject): string => stringAt(containerOf(set), 'image');
+  const isEdited = (set: KubeObject): boolean =>
+    set.metadata.managedFields?.some(editsTemplate) === true;
   const running = sets.flatMap((set) => {
     const { pod = null, status = null } = members.get(set.metadata.name) ?? {};
     if (status === null || pod === null) return [];
-    if (set.metadata.managedFields?.some(editsTemplate) === true) return [pod.image];
+    if (isEdited(set)) return [pod.image];
     // Admission may rewrite the image of a pod, so an unedited template is the better source.
     return pod.specHash ===
       stringAt(set, 'spec', 'template', 'metadata', 'annotations', ANNOTATIONS.specHash)
@@ -38,7 +40,10 @@ export function decideImage(
     running.includes(image) ? '' : fallbackImage,
     image,
     ...running,
-    ...sets.map(imageOf).filter((one) => one !== asked),
+    ...sets
+      .filter((set) => !isEdited(set))
+      .map(imageOf)
+      .filter((one) => one !== asked),
   ];
   const kept = candidates.find((one) => one !== '') ?? operator.image;
   const isUntried = ![kept, '', ...running].includes(asked);

@@ -12,6 +12,7 @@ import {
 } from '#operator/controllers/memorycluster/testing/observations.ts';
 import type { ClusterInput } from '#operator/controllers/memorycluster/testing/observations.ts';
 import { Fleet } from './fleet.ts';
+import { decideImage } from './image.ts';
 
 const IN_WINDOW = '2026-01-04T05:30:00.000Z';
 const LATER = '2026-01-04T06:00:00.000Z';
@@ -181,3 +182,29 @@ test('a cluster may upgrade only after every other cluster was observed to be id
   fleet.record('app/b', 'updating');
   expect(fleet.isCalm(['app/a', 'app/b'])).toBe(false);
 });
+
+test.each([
+  [0, 'kept'],
+  [2, 'kept'],
+  [3, 'holdfast:2'],
+])(
+  'without a status or running members, %d edited templates of 3 give the image %s',
+  (edited, image) => {
+    const fieldsV1 = { 'f:spec': { 'f:template': { 'f:spec': {} } } };
+    const sets = [0, 1, 2].map((at) => ({
+      apiVersion: 'apps/v1',
+      kind: 'StatefulSet',
+      metadata: {
+        name: `set-${at}`,
+        managedFields:
+          at < edited ? [{ manager: 'kubectl-set', operation: 'Update', fieldsV1 }] : [],
+      },
+      spec: {
+        template: {
+          spec: { containers: [{ name: 'holdfast', image: at < edited ? 'typo' : 'kept' }] },
+        },
+      },
+    }));
+    expect(decideImage(upgraded(), sets, undefined, '').image).toBe(image);
+  },
+);
