@@ -1,7 +1,7 @@
 /**
  * Exercises a build of the native I/O module: `main.ts MODULE SEED CONVERSATIONS FILE`. It exits with an error if the
  * module breaks the transport's contract or leaks a descriptor. The module runs in threads that then end, the last one
- * while it is busy, so that a leak checker sees everything that it fails to free.
+ * with open connections, so that a leak checker sees everything that it fails to free.
  */
 import { once } from 'node:events';
 import { openSync, readdirSync } from 'node:fs';
@@ -118,7 +118,12 @@ async function runThread(task: Task): Promise<void> {
   const module = openNativeModule(task.path);
   if (module instanceof Error) throw module;
   const driver = new Driver(task, module);
-  const halfway = setInterval(() => driver.totals.complete > 2 && parentPort?.postMessage(null), 5);
+  const halfway = setInterval(() => {
+    if (task.count !== Infinity || driver.totals.complete <= 2) return;
+    parentPort?.postMessage(null);
+    // The thread is terminated here, with its sockets open. Between `accept` and `adopt`, nothing would own a descriptor.
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
+  }, 5);
   await driver.run();
   clearInterval(halfway);
   console.log(JSON.stringify(driver.totals));
@@ -137,10 +142,17 @@ async function runThreads([path, seed, count, filePath]: readonly string[]): Pro
   const before = readdirSync('/proc/self/fd').length;
   const [code] = (await once(start(Number(count)), 'exit')) as [number];
   invariant(code === 0, 'every conversation ends');
+  invariant(
+    readdirSync('/proc/self/fd').length === before,
+    'a finished thread leaves no descriptor',
+  );
   const busy = start(Infinity);
   await once(busy, 'message');
   await busy.terminate();
-  invariant(readdirSync('/proc/self/fd').length === before, 'no descriptor is left open');
+  invariant(
+    readdirSync('/proc/self/fd').length === before,
+    'a terminated thread leaves no descriptor',
+  );
 }
 
 await (isMainThread ? runThreads(process.argv.slice(2)) : runThread(workerData as Task));
