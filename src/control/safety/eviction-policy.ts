@@ -17,8 +17,9 @@ const FULL = 0.95;
 /** The event that ends the wait of {@link needsPendingShards}. */
 export const SLOTS_MIGRATED = `every shard has its slots or is over ${FULL * 100} % full`;
 
-export function hasEvictionPolicy(parameters: Parameters): boolean {
-  return scopeOf(parameters) > 0;
+/** True if the wanted or the applied policy evicts keys. */
+export function mayEvict(wanted: Parameters, applied: Parameters = wanted): boolean {
+  return scopeOf(wanted) > 0 || scopeOf(applied) > 0;
 }
 
 /** Returns `wanted` with the applied policy, or null if the wanted policy can evict no additional key. */

@@ -8,7 +8,7 @@ import { countSlots } from './assignment/balance.ts';
 import { whyTooFew } from './capacity.ts';
 import { FOLLOWING_PAUSE } from './following/inputs.ts';
 import type { Member, Shape } from './members.ts';
-import { whyCannotMigrate } from './resharding.ts';
+import { whyCannotMigrate, whyScaleInCanEvict } from './resharding.ts';
 import { primaryOf, type SeenMember, reportsEmptyVolume } from './shard.ts';
 import { type PlannedShard, planShards, type ShardRecords } from './shards.ts';
 
@@ -132,17 +132,9 @@ function evaluate(
   if (message !== '') return { reason: 'DataTooLarge', message };
   if (primaries.some(({ isBuildingIndexes }) => isBuildingIndexes === true))
     return waits('the data size is unknown until the search indexes are built');
-  const old = mayEvict ? members.find(evictsForImports) : undefined;
-  if (old === undefined) return null;
-  return waits(
-    `${old.name} runs version ${old.status?.version}, which can evict keys in a scale-in; ` +
-      'upgrade the members or set maxmemory-policy to noeviction',
-  );
-}
-
-/** The versions that do not report their policy also lack the memory checks of a slot import. */
-function evictsForImports({ kind, status }: ObservedShape['members'][number]): boolean {
-  return kind === 'data' && status?.formed === true && status.maxmemoryPolicy === undefined;
+  const evicts = mayEvict ? whyScaleInCanEvict(shards) : '';
+  if (evicts === '') return null;
+  return waits(`${evicts}; upgrade the members or set maxmemory-policy to noeviction`);
 }
 
 /** A cluster with several shards always runs in cluster mode, because no single primary has all keys. */

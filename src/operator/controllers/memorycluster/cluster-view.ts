@@ -22,6 +22,7 @@ import { departedMembers } from '#control/safety/departed.ts';
 import { type Evidence, whyUnsafe } from '#control/safety/gate.ts';
 import { followingPause } from '#control/topology/following/inputs.ts';
 import type { Member } from '#control/topology/members.ts';
+import { mayEvict } from '#control/safety/eviction-policy.ts';
 import { planResharding } from '#control/topology/resharding.ts';
 import type { Resharding } from '#control/topology/resharding.ts';
 import type { ShardView } from '#control/topology/shard.ts';
@@ -178,7 +179,8 @@ export function reshardingOf(
   pause: string,
 ): Resharding {
   const revision = observed.settings?.revision ?? 0;
-  return planResharding(shards, revision, pause, storedAssignment(observed, context));
+  const evicts = mayEvict(context.spec.parameters, observed.settings?.parameters);
+  return planResharding(shards, revision, pause, storedAssignment(observed, context), evicts);
 }
 
 /**

@@ -268,3 +268,31 @@ test.each(
     expect(Object.keys(cluster.sizes())).toHaveLength(numShards);
   },
 );
+
+test.each(
+  ['volatile-lru', 'allkeys-lfu'].flatMap((policy) =>
+    [1, 2].flatMap((rounds) =>
+      ['noeviction', 'revert'].map((remedy) => ({ policy, rounds, remedy })),
+    ),
+  ),
+)(
+  'a running scale-in of 0.2.0 members pauses for $policy after $rounds reconciles, until $remedy',
+  ({ policy, rounds, remedy }) => {
+    const cluster = new Cluster(2, { moves: IDLE, version: '0.2.0' });
+    cluster.settle();
+    cluster.desiredShards(1);
+    for (let round = 0; round < rounds; round++) cluster.reconcile();
+    const parameters = { 'maxmemory-policy': policy };
+    cluster.desiredShards(1, { parameters });
+    const actions = Array.from({ length: 10 }, () => cluster.reconcile().actions).flat();
+    expect(actions.flatMap((action) => (action.type === 'put-moves' ? action.to : []))).toEqual([]);
+    expect(condition(cluster.last.status, 'Reconciling')?.message).toContain(
+      'runs version 0.2.0, which can evict keys in a scale-in',
+    );
+
+    if (remedy === 'revert') cluster.desiredShards(2, { parameters });
+    else cluster.desiredShards(1);
+    cluster.settle();
+    expect(Object.keys(cluster.sizes())).toHaveLength(remedy === 'revert' ? 2 : 1);
+  },
+);

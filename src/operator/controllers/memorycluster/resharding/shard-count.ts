@@ -7,7 +7,7 @@ import {
 } from '#operator/controllers/memorycluster/membership/member-list.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { requestedShards } from '#control/autoscaling/decide.ts';
-import { hasEvictionPolicy } from '#control/safety/eviction-policy.ts';
+import { mayEvict } from '#control/safety/eviction-policy.ts';
 import { followingPause } from '#control/topology/following/inputs.ts';
 import { currentShardCount, decideShards as decide } from '#control/topology/shard-count.ts';
 import type { ShardsDecision } from '#control/topology/shard-count.ts';
@@ -30,7 +30,7 @@ export function decideShards(
     blocker:
       followingPause(previous?.follow) ||
       (sets.some(isStandalone) ? 'its members still run in standalone mode' : ''),
-    mayEvict: [spec, observed.settings ?? spec].some((one) => hasEvictionPolicy(one.parameters)),
+    mayEvict: mayEvict(spec.parameters, observed.settings?.parameters),
   };
   const currentShards = currentShardCount(shape);
   const count = requestedShards(spec, previous?.autoscaling, currentShards);
