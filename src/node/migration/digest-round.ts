@@ -1,8 +1,8 @@
 /**
  * Makes the source and the target of a slot migration compute the digest of the migrating keys ahead of time,
  * concurrently and in small steps. One such computation on both shards is a round. The shards compare their digests
- * before the slots change owner, and without a round that comparison would stall clients. This is only an optimization:
- * the comparison computes whatever a round has left undone.
+ * before the slots change owner, and without a round that comparison would stall clients. The comparison computes
+ * whatever a round has left undone. The source also measures its search indexes in a round (slot-export.ts).
  */
 import type { Digests, MigrationFrame } from './frames.ts';
 import type { Digesting, MigrationHost } from './host.ts';
