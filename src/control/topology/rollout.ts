@@ -6,7 +6,7 @@
  *
  * A member with a full disk counts as unhealthy but is an exception: it may still be needed for reads and deletes, and
  * it may lack the disk space to start again. It restarts only while the rest of its shard is reachable, and never while
- * it is the primary.
+ * it is the primary. A member that only awaits its probes needs no repair, so the rollout waits for it.
  */
 
 /** A member as observed. */
@@ -16,6 +16,8 @@ export interface RolloutMember {
   readonly role: 'primary' | 'replica' | 'log' | 'unformed';
   /** True if the member is ready, reachable and caught up. */
   readonly healthy: boolean;
+  /** True if the member reports that it is ready, and only its pod's probes have yet to confirm that. */
+  readonly awaitsProbes?: boolean;
   /**
    * Set if the member reports a full disk. `reachable` is true if it knows a leader and its pod is not being deleted.
    */
@@ -52,7 +54,7 @@ export function nextRolloutStep(members: readonly RolloutMember[]): RolloutStep 
 
 /** True if restarting this unhealthy member does not reduce its shard's service. */
 function isSafeToRestart(member: RolloutMember, members: readonly RolloutMember[]): boolean {
-  if (member.fullDisk === undefined) return true;
+  if (member.fullDisk === undefined) return member.awaitsProbes !== true;
   if (member.role === 'primary') return false;
   return members
     .filter(({ shard, name }) => shard === member.shard && name !== member.name)

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { reasonOf } from '#operator/controllers/memorycluster/testing/observations.ts';
 import {
   SimulatedCluster,
+  LOG,
   PRIMARY,
   REPLICA,
 } from '#operator/controllers/memorycluster/testing/reconciles.ts';
@@ -27,3 +28,21 @@ test('Reconciling lasts until the pod of a replaced member is ready', () => {
   expect(reasonOf(voting, 'Reconciling')).toBe('ReplacingMember');
   expect(reasonOf(simulation.setPod(REPLICA, { ready: true }).settle(), 'Reconciling')).toBe('');
 });
+
+test.each([[LOG], [PRIMARY], [REPLICA, LOG], [PRIMARY, REPLICA, LOG]].map((late) => ({ late })))(
+  'ready members whose probes are late restart only after five minutes: $late',
+  ({ late }) => {
+    const simulation = new SimulatedCluster().write({ image: 'holdfast:next' });
+    for (const member of late) {
+      simulation.setPod(member, { ready: false, readySince: simulation.now });
+      // During an election, no member has a majority to protect.
+      simulation.setStatus(member, { quorum: late.length === 1 });
+    }
+    simulation.settle();
+    expect(simulation.disruptions).toEqual([]);
+
+    simulation.now = new Date(Date.parse(simulation.now) + 300_000).toISOString();
+    simulation.settle();
+    expect(simulation.disruptions).toContain(`restart-pod ${late[0]}-0 force`);
+  },
+);

@@ -165,11 +165,14 @@ function nextTurn(
     const observedMember = observed.members.get(member.name);
     const reachable =
       observedMember?.status?.quorum === true && observedMember.pod?.deleting === false;
+    const isServing =
+      observedMember?.status?.ready === true && observedMember.pod?.deleting === false;
     return {
       name: member.name,
       shard: member.shard,
       role: observedMember?.status?.role ?? 'unformed',
       healthy: isHealthy(observedMember),
+      awaitsProbes: isServing && !isStuck(view, member, now),
       ...(hasFullDisk(observedMember) ? { fullDisk: { reachable } } : {}),
       current: !going.has(member),
     };
