@@ -69,6 +69,8 @@ export const LABELS = {
 export const ANNOTATIONS = {
   /** On pods: a hash of the inputs of their template. */
   specHash: 'holdfast.dev/spec-hash',
+  /** On the pod templates of members: the image that the operator chose. It survives an edit and a restore. */
+  image: 'holdfast.dev/image',
   /** On pods: identifies the newest certificates. A change makes the kubelet update the mounted Secrets. */
   certificates: 'holdfast.dev/certificates',
   /** On the Jobs of backup jobs: a hash of the settings of their pod. */

@@ -223,6 +223,7 @@ export function memberStatefulSet(
             [ANNOTATIONS.defaultContainer]: CONTAINERS.member,
             ...EVICTABLE,
             ...inputs.podMetadata.annotations,
+            [ANNOTATIONS.image]: inputs.image,
             [ANNOTATIONS.specHash]: inputsHash(inputs),
           },
         },

@@ -22,30 +22,30 @@ export function decideImage(
   effective: MemoryClusterStatus['effective'],
   asked: string,
 ): ImageDecision {
-  const imageOf = (set: KubeObject): string => stringAt(containerOf(set), 'image');
-  const isEdited = (set: KubeObject): boolean =>
-    set.metadata.managedFields?.some(editsTemplate) === true;
   const running = sets.flatMap((set) => {
     const { pod = null, status = null } = members.get(set.metadata.name) ?? {};
     if (status === null || pod === null) return [];
-    if (isEdited(set)) return [pod.image];
+    if (set.metadata.managedFields?.some(editsTemplate) === true) return [pod.image];
     // Admission may rewrite the image of a pod, so an unedited template is the better source.
-    return pod.specHash ===
-      stringAt(set, 'spec', 'template', 'metadata', 'annotations', ANNOTATIONS.specHash)
-      ? [imageOf(set)]
-      : [];
+    return pod.specHash === annotationOf(set, ANNOTATIONS.specHash) ? [imageOf(set)] : [];
   });
   const { image = '', fallbackImage = '' } = effective ?? {};
   const candidates = [
     running.includes(image) ? '' : fallbackImage,
     image,
     ...running,
-    ...sets
-      .filter((set) => !isEdited(set))
-      .map(imageOf)
-      .filter((one) => one !== asked),
+    ...sets.map(imageOf).filter((one) => one !== asked),
   ];
   const kept = candidates.find((one) => one !== '') ?? operator.image;
   const isUntried = ![kept, '', ...running].includes(asked);
   return { image: asked || kept, fallbackImage: isUntried ? kept : '' };
+}
+
+/** Returns the image that the operator wrote, even if the template was edited. Templates of 0.2.0 do not record it. */
+function imageOf(set: KubeObject): string {
+  return annotationOf(set, ANNOTATIONS.image) || stringAt(containerOf(set), 'image');
+}
+
+function annotationOf(set: KubeObject, key: string): string {
+  return stringAt(set, 'spec', 'template', 'metadata', 'annotations', key);
 }

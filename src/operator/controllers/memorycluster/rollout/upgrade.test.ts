@@ -183,28 +183,35 @@ test('a cluster may upgrade only after every other cluster was observed to be id
   expect(fleet.isCalm(['app/a', 'app/b'])).toBe(false);
 });
 
-test.each([
-  [0, 'kept'],
-  [2, 'kept'],
-  [3, 'holdfast:2'],
-])(
-  'without a status or running members, %d edited templates of 3 give the image %s',
-  (edited, image) => {
+test.each(
+  ['holdfast-operator', 'kubectl-create', 'velero-server'].flatMap((manager) => [
+    ...[0, 2, 3].map((edited) => ({
+      manager,
+      edited,
+      annotations: { 'holdfast.dev/image': 'kept' },
+    })),
+    { manager, edited: 0, annotations: {} },
+  ]),
+)(
+  'without a status or running members, the image stays: created by $manager, $edited of 3 edited, $annotations',
+  ({ manager, edited, annotations }) => {
     const fieldsV1 = { 'f:spec': { 'f:template': { 'f:spec': {} } } };
     const sets = [0, 1, 2].map((at) => ({
       apiVersion: 'apps/v1',
       kind: 'StatefulSet',
       metadata: {
         name: `set-${at}`,
-        managedFields:
-          at < edited ? [{ manager: 'kubectl-set', operation: 'Update', fieldsV1 }] : [],
+        managedFields: [manager, ...(at < edited ? ['kubectl-set'] : [])].map((one) => {
+          return { manager: one, operation: 'Update', fieldsV1 };
+        }),
       },
       spec: {
         template: {
+          metadata: { annotations },
           spec: { containers: [{ name: 'holdfast', image: at < edited ? 'typo' : 'kept' }] },
         },
       },
     }));
-    expect(decideImage(upgraded(), sets, undefined, '').image).toBe(image);
+    expect(decideImage(upgraded(), sets, undefined, '').image).toBe('kept');
   },
 );

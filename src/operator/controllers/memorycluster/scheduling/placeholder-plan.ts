@@ -172,6 +172,7 @@ function constraintsOf(set: KubeObject | undefined): string {
     annotations: {
       ...EVICTABLE,
       ...annotations,
+      [ANNOTATIONS.image]: '',
       [ANNOTATIONS.specHash]: '',
       [ANNOTATIONS.restartedAt]: '',
     },
