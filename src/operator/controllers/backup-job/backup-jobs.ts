@@ -7,7 +7,7 @@ import { ownedBy } from '#kube/apply.ts';
 import { PATCH } from '#kube/client.ts';
 import { isConflict, isNotFound, isRefusal } from '#kube/errors.ts';
 import { pathOf } from '#kube/kinds.ts';
-import { type KubeObject, stringAt } from '#kube/object.ts';
+import { fieldAt, type KubeObject, stringAt } from '#kube/object.ts';
 import { Warnings } from '#kube/warnings.ts';
 import { INDEX } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
@@ -158,10 +158,11 @@ export class BackupJobs {
     const { client, secrets } = this.#env;
     for (const kind of ['Job', 'Secret', 'NetworkPolicy'] as const) {
       try {
-        const { labels, annotations, uid } = (await client.get(kind, namespace, name)).metadata;
-        if (labels?.[LABELS.backupJob] !== name && annotations?.[ANNOTATIONS.sentBy] === undefined)
-          continue;
-        await client.delete(kind, namespace, name, uid);
+        const object = await client.get(kind, namespace, name);
+        // Unlike a Job's own labels, those of its pod template are immutable.
+        const labelled = kind === 'Job' ? fieldAt(object, 'spec', 'template') : object;
+        if (stringAt(labelled, 'metadata', 'labels', LABELS.backupJob) !== name) continue;
+        await client.delete(kind, namespace, name, object.metadata.uid);
       } catch (error) {
         if (!isNotFound(error)) throw error;
       }
