@@ -123,7 +123,8 @@ export function viewCluster(observed: Observed, now: string): ClusterView | null
   const snapshotDigests = (restoration ?? seeding)?.snapshotDigests ?? new Map();
   const shards = viewShards(observed, {
     context,
-    clusterId,
+    // The volumes still belong to this cluster while its lost CA is being recreated.
+    clusterId: wantedClusterId,
     planned,
     memberList,
     snapshotDigests,

@@ -4,6 +4,7 @@ import { phaseOf } from './actions.ts';
 import { plan } from './plan.ts';
 import {
   changed,
+  CLUSTER_ID,
   created,
   summarizeActions,
   plannedChanges,
@@ -66,6 +67,28 @@ test('a disk that ever belonged to a shard blocks the bootstrap record, with For
   });
   expect(result.events.map(({ reason }) => reason)).toContain('ForeignVolume');
 });
+
+test.each(
+  [true, false].flatMap((hasStatus) => [true, false].map((responds) => ({ hasStatus, responds }))),
+)(
+  "a lost peer CA does not make the cluster's own volumes foreign: %o",
+  ({ hasStatus, responds }) => {
+    let observed = serving();
+    observed = {
+      ...observed,
+      previous: hasStatus ? plan(observed, NOW).status : created().previous,
+      certificates: { ...observed.certificates, peerCa: null },
+    };
+    for (const member of responds ? [] : observed.members.values())
+      observed = withMember(observed, { ...member, status: null });
+    const result = plan(observed, NOW);
+    expect(result.actions).toContainEqual({ type: 'make-ca', ca: 'peer', clusterId: CLUSTER_ID });
+    expect(condition(result.status, 'Stalled')?.status).not.toBe('True');
+    const reasons = [...result.status.conditions, ...result.events].map(({ reason }) => reason);
+    expect(reasons).not.toContain('ForeignVolume');
+    expect(reasons).not.toContain('IdentityConflict');
+  },
+);
 
 test('the bootstrap record is sent to the members that it names, even after a crash midway', () => {
   const whole = serving();
