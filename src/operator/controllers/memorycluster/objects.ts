@@ -29,6 +29,7 @@ import { withExternalEndpoint } from './external/actions.ts';
 import { memberServiceActions } from './membership/addresses.ts';
 import { votersToProtect } from './membership/membership.ts';
 import { memberZoneSpread } from './membership/placement.ts';
+import { templateHash } from './pod-template.ts';
 import { claimNotes } from './records/claim-notes.ts';
 import { leftovers } from './resharding/migration.ts';
 import {
@@ -232,10 +233,6 @@ export function withOnlyNewClaim(view: ClusterView, member: Member): Manifest {
     spec: { ...(spec as object), volumes },
   };
   return { ...desired, spec: { ...(desired['spec'] as object), template } };
-}
-
-export function templateHash(set: KubeObject): string {
-  return stringAt(set, 'spec', 'template', 'metadata', 'annotations', ANNOTATIONS.specHash);
 }
 
 /** Outside a rollout, a write may only suspend the member, restore `replicas`, or undo an edit of its template. */

@@ -3,10 +3,10 @@
  * of the members accepts, because a member exits on an unknown value. Pure.
  */
 import { ENGINE_VERSIONS, type EngineVersion, isAtLeast } from '#base/engine-version.ts';
-import { ANNOTATIONS, CONTAINERS } from '#api/names.ts';
-import { itemNamed, type KubeObject, listAt, stringAt } from '#kube/object.ts';
+import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
+import { containerOf, templateHash } from '#operator/controllers/memorycluster/pod-template.ts';
 
 /** The newest version of the releases whose members do not report theirs. */
 const UNREPORTED_NEWEST = '7.3';
@@ -57,8 +57,8 @@ function whyUnsupported(
   if (isAtLeast(UNREPORTED_NEWEST, asked)) return '';
   const reported = sets.flatMap((set) => {
     const { pod = null, status = null } = observed.members.get(set.metadata.name) ?? {};
-    const hash = stringAt(set, 'spec', 'template', 'metadata', 'annotations', ANNOTATIONS.specHash);
-    const runsImage = stringAt(containerOf(set), 'image') === image && pod?.specHash === hash;
+    const runsImage =
+      stringAt(containerOf(set), 'image') === image && pod?.specHash === templateHash(set);
     return runsImage && status !== null ? [status.newestEngineVersion ?? UNREPORTED_NEWEST] : [];
   });
   const tooOld = reported.find((newest) => !isAtLeast(newest, asked));
@@ -74,8 +74,4 @@ function liveVersion(sets: readonly KubeObject[]): unknown {
   const args = listAt(containerOf(sets.at(0)), 'args');
   const at = args.indexOf('--engine-version');
   return at < 0 ? undefined : args[at + 1];
-}
-
-export function containerOf(set: KubeObject | undefined): unknown {
-  return itemNamed(CONTAINERS.member, set, 'spec', 'template', 'spec', 'containers');
 }

@@ -7,7 +7,11 @@ import { ANNOTATIONS } from '#api/names.ts';
 import { editsTemplate } from '#kube/cache.ts';
 import { type KubeObject, stringAt } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import { containerOf } from './engine-version.ts';
+import {
+  containerOf,
+  templateAnnotation,
+  templateHash,
+} from '#operator/controllers/memorycluster/pod-template.ts';
 
 export interface ImageDecision {
   readonly image: string;
@@ -27,7 +31,7 @@ export function decideImage(
     if (status === null || pod === null) return [];
     if (set.metadata.managedFields?.some(editsTemplate) === true) return [pod.image];
     // Admission may rewrite the image of a pod, so an unedited template is the better source.
-    return pod.specHash === annotationOf(set, ANNOTATIONS.specHash) ? [imageOf(set)] : [];
+    return pod.specHash === templateHash(set) ? [imageOf(set)] : [];
   });
   const { image = '', fallbackImage = '' } = effective ?? {};
   const candidates = [
@@ -43,9 +47,5 @@ export function decideImage(
 
 /** Returns the image that the operator wrote, even if the template was edited. Templates of 0.2.0 do not record it. */
 function imageOf(set: KubeObject): string {
-  return annotationOf(set, ANNOTATIONS.image) || stringAt(containerOf(set), 'image');
-}
-
-function annotationOf(set: KubeObject, key: string): string {
-  return stringAt(set, 'spec', 'template', 'metadata', 'annotations', key);
+  return templateAnnotation(set, ANNOTATIONS.image) || stringAt(containerOf(set), 'image');
 }

@@ -13,11 +13,11 @@ import {
   desiredSet,
   isCurrent,
   liveSet,
-  templateHash,
   wantedClaim,
   withOnlyNewClaim,
   failsOnOldTemplate,
 } from '#operator/controllers/memorycluster/objects.ts';
+import { templateHash } from '#operator/controllers/memorycluster/pod-template.ts';
 import { planScheduling } from '#operator/controllers/memorycluster/scheduling/placeholder-plan.ts';
 import type { EventInput } from '#control/status/event.ts';
 import { findNamed } from '#control/status/find-named.ts';

@@ -5,7 +5,7 @@ import { type Evidence, type MemberStep, type Step, whyUnsafe } from '#control/s
 import { parseMemberName } from '#control/topology/members.ts';
 import { numberAt, controllerOf } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
-import { templateHash } from '#operator/controllers/memorycluster/objects.ts';
+import { templateHash } from '#operator/controllers/memorycluster/pod-template.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { recordIn } from '#operator/controllers/memorycluster/records/records.ts';
 import {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { fieldAt, listAt } from '#kube/object.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
-import { containerOf } from '#operator/controllers/memorycluster/rollout/engine-version.ts';
+import { containerOf } from '#operator/controllers/memorycluster/pod-template.ts';
 import {
   changed,
   created,

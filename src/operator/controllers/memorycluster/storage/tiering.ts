@@ -18,7 +18,7 @@ import {
   withNodeTypeCapacity,
 } from '#control/tiering/decide.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
-import { containerOf } from '#operator/controllers/memorycluster/rollout/engine-version.ts';
+import { containerOf } from '#operator/controllers/memorycluster/pod-template.ts';
 
 export interface ClusterTiering extends TieringDecision {
   /** The capacity determines `storage.size`, so larger existing volumes are no error. */

@@ -4,7 +4,7 @@
 import { LABELS } from '#api/names.ts';
 import { fieldAt, listAt, stringAt } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
-import { templateHash } from '#operator/controllers/memorycluster/objects.ts';
+import { templateHash } from '#operator/controllers/memorycluster/pod-template.ts';
 import type { Observed, ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import type { Plan } from '#operator/controllers/memorycluster/plan.ts';
