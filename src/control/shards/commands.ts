@@ -30,6 +30,8 @@ export const IMPLEMENTED_COMMANDS = [
 const KEPT_COMMANDS = 10;
 const LONGEST_TOKEN = 63;
 const LONGEST_RESULT = 253;
+const OLDER_THAN_STATUS =
+  'the annotation is older than the status of the cluster and may have run already; to run it, use a new token';
 
 export type CommandsRun = MemoryClusterStatus['commands'];
 
@@ -51,7 +53,7 @@ export interface CommandSource {
 
 /** The commands that have not ended yet. */
 export function newCommands(source: CommandSource): readonly GivenCommand[] {
-  return annotated(source).filter(({ isWellFormed }) => isWellFormed);
+  return annotated(source).filter(({ refusal }) => refusal === '');
 }
 
 function annotated({ object, previous }: CommandSource) {
@@ -65,8 +67,18 @@ function annotated({ object, previous }: CommandSource) {
     if (value === '' || done.some((run) => run.name === name && run.token === token)) return [];
     // Without this check, a member name with no `@` would be read as a token and restart all members.
     const isWellFormed = word !== '' && (at >= 0 || name === 'apply-now');
-    return [{ name, argument: value.slice(0, Math.max(at, 0)), token, isWellFormed }];
+    const malformed = isWellFormed ? '' : 'the value must be <argument>@<token>';
+    // Only the status records which commands have run. A restored object has its old annotations, but no status.
+    const refusal = previous === undefined ? OLDER_THAN_STATUS : malformed;
+    return [{ name, argument: value.slice(0, Math.max(at, 0)), token, refusal }];
   });
+}
+
+/** Returns the commands that are malformed or may have run already. */
+export function refusedCommands(source: CommandSource): readonly EndedCommand[] {
+  return annotated(source).flatMap(({ name, token, refusal }) =>
+    refusal === '' ? [] : [{ name, token, result: refusalText(refusal) }],
+  );
 }
 
 /** Shortens a token to the schema's limit. A longer token would make every status update fail. */
@@ -130,15 +142,13 @@ export function failoverActions(
   return failovers(source, shards).filter((step) => 'type' in step);
 }
 
-/** Returns malformed commands, and failovers that are refused or need no action. */
+/** Returns the {@link refusedCommands}, and failovers that are refused or need no action. */
 export function endedCommands(
   source: CommandSource,
   shards: readonly ShardView[],
 ): readonly EndedCommand[] {
-  const result = refusalText('the value must be <argument>@<token>');
-  const malformed = annotated(source).filter(({ isWellFormed }) => !isWellFormed);
   return [
-    ...malformed.map(({ name, token }) => ({ name, token, result })),
+    ...refusedCommands(source),
     ...failovers(source, shards).filter((step) => 'result' in step),
   ];
 }

@@ -15,6 +15,7 @@ import {
   NOW,
   reasonOf,
   running,
+  serving,
   summarizeActions,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
 import { cutoverStep } from '#control/topology/following/requests.ts';
@@ -338,7 +339,8 @@ describe('a demotion', () => {
   test.each([
     ['must name the standby', { spec: REDIS_SPEC }],
     ['too old', { hasOldMembers: true }],
-    ['healthy archive', { previous: undefined }],
+    ['healthy archive', { previous: serving({ spec: { numShards: 2 } }).previous }],
+    ['older than the status', { previous: undefined }],
   ])('is refused with "%s"', (words, change) => {
     const cluster = new FollowingCluster(0);
     Object.assign(cluster, change);

@@ -12,7 +12,12 @@ import { isWaiting } from '#operator/controllers/memorycluster/archive/waits.ts'
 import { hasServed, reportRestore } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { hasFullDisk, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
-import { endedCommands, lastCommands, resultText } from '#control/shards/commands.ts';
+import {
+  endedCommands,
+  lastCommands,
+  refusedCommands,
+  resultText,
+} from '#control/shards/commands.ts';
 import { externalEndpoint } from '#operator/controllers/memorycluster/external/status.ts';
 import { reportParameterGroup } from '#operator/controllers/memorycluster/groups/status.ts';
 import { endedRecoveries } from '#operator/controllers/memorycluster/membership/recovery.ts';
@@ -35,8 +40,8 @@ import type { Findings } from './conditions.ts';
 /** @param now RFC 3339 */
 export function reportUnreadable(observed: Observed, now: string): MemoryClusterStatus {
   const generation = observed.object.metadata.generation ?? 0;
-  const before = observed.previous;
-  const kept = before ?? { shards: [], inactiveFields: [], commands: [], conditions: [] };
+  const commands = refusedCommands(observed).map((command) => ({ ...command, time: now }));
+  const kept = observed.previous ?? { shards: [], inactiveFields: [], commands, conditions: [] };
   const intents = unreadable(observed);
   const others = kept.conditions.filter(
     ({ type }) => !intents.some((intent) => intent.type === type),

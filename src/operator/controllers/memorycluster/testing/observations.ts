@@ -257,7 +257,9 @@ export function serving(input: ClusterInput = {}, revision = 1): Observed {
       },
     },
   ]);
-  return { ...formed, members: new Map(withHints), previous: input.status ?? status };
+  // The annotations of `input` were set after the first status was written.
+  const previous = input.status ?? { ...status, commands: [] };
+  return { ...formed, members: new Map(withHints), previous };
 }
 
 function roleOf(member: string): string {
