@@ -184,7 +184,7 @@ export const CLUSTER_CONDITIONS = {
       NotAccepted: NOT_ACCEPTED,
       Suspended: SUSPENDED,
       MembersUnknown: [
-        'The operator cannot reach any member. The cluster may still be serving clients.',
+        'The operator cannot reach any member, or a primary whose pod is ready. The cluster may still be serving clients.',
         MEMBERS_UNKNOWN_REMEDY,
       ],
     },
@@ -201,7 +201,7 @@ export const CLUSTER_CONDITIONS = {
       Electing: ['A shard has no leader at the moment.', 'Wait: an election takes seconds.'],
       VotersDisconnected: VOTERS_DISCONNECTED,
       MembersUnknown: [
-        'The pods of a shard are ready, but the operator cannot reach any of them. The shard may still be serving clients.',
+        'The pods of a shard are ready, but the operator cannot reach a majority of them. The shard may still be serving clients.',
         MEMBERS_UNKNOWN_REMEDY,
       ],
       MajorityLost: MAJORITY_LOST,

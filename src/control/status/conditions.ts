@@ -7,7 +7,7 @@ import { hasAllSlots } from '#control/topology/resharding.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import { slotRangeText } from '#control/topology/slots.ts';
 import type { ClusterFacts, ClusterIntent } from './facts.ts';
-import { hasMajority, isBootstrapped, isOpening } from './quorum.ts';
+import { hasMajority, isBootstrapped, isHidden, isOpening } from './quorum.ts';
 
 const SLOTS_UNKNOWN = 'the shards have not reported all slots yet';
 
@@ -45,7 +45,12 @@ export function readyCondition(facts: ClusterFacts): ClusterIntent {
     const message = 'the operator cannot reach any member; clients may still be served';
     return { type, status: 'Unknown', reason: 'MembersUnknown', message };
   }
-  const message = `no primary serves the slots of shard ${truncatedList(missing)}`;
+  const down = shardsWithout(facts, (shard) => shard.serves || isHidden(facts, shard));
+  if (down.length === 0) {
+    const message = `the operator cannot reach the primary of shard ${truncatedList(missing)}; clients may still be served`;
+    return { type, status: 'Unknown', reason: 'MembersUnknown', message };
+  }
+  const message = `no primary serves the slots of shard ${truncatedList(down)}`;
   return { type, status: 'False', reason: 'ShardUnavailable', message };
 }
 

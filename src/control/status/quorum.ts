@@ -71,10 +71,21 @@ function hasLeader(shard: ShardView): boolean {
   return shard.present.some(({ status }) => status?.quorum === true);
 }
 
-/** Returns true if no member responds to the operator although the kubelets report a majority as ready. */
-function isHidden({ isProbedReady }: ClusterFacts, shard: ShardView): boolean {
-  const ready = shard.present.filter(({ name }) => isProbedReady?.(name) === true);
-  return shard.present.every(({ status }) => status === null) && isMajority(shard, ready.length);
+/**
+ * Returns true if the shard seems to work although the operator cannot reach its primary. A member that does not
+ * respond counts if its pod is ready. Probes fail late, so if any member responds, one must confirm that it has a leader.
+ */
+export function isHidden({ isProbedReady }: ClusterFacts, shard: ShardView): boolean {
+  if (leaderAmong(shard.members) !== null) return false;
+  const silent = shard.present.filter(({ status }) => status === null);
+  const ready = silent.filter(({ name }) => isProbedReady?.(name) === true);
+  if (silent.length === shard.present.length) return isMajority(shard, ready.length);
+  const connected = shard.present.filter(({ status }) => status?.quorum === true);
+  return (
+    connected.length > 0 &&
+    ready.some(({ kind }) => kind === 'data') &&
+    isMajority(shard, ready.length + connected.length)
+  );
 }
 
 /** @param now RFC 3339 */
@@ -92,7 +103,7 @@ export function quorum(facts: ClusterFacts, now: string): ClusterIntent {
   if (isStarting || !settled.every((shard) => isBootstrapped(facts, shard))) {
     return { type, status: 'Unknown', reason: 'Creating', message: 'the cluster is being formed' };
   }
-  const hidden = settled.filter((shard) => isHidden(facts, shard));
+  const hidden = settled.filter((shard) => !hasMajority(shard) && isHidden(facts, shard));
   const visible = settled.filter((shard) => !hidden.includes(shard));
   const lost = visible.filter((shard) => !hasMajority(shard));
   if (lost.length > 0) {
@@ -101,7 +112,7 @@ export function quorum(facts: ClusterFacts, now: string): ClusterIntent {
   const leaderless = visible.filter((shard) => !hasLeader(shard));
   if (leaderless.length > 0) return withoutLeader(facts, leaderless, before, now);
   if (hidden.length > 0) {
-    const message = `the operator cannot reach any member of shard ${namesOf(hidden)}, although their pods are ready`;
+    const message = `the operator cannot reach a majority of shard ${namesOf(hidden)}, although its pods are ready`;
     return { type, status: 'Unknown', reason: 'MembersUnknown', message };
   }
   const missing = settled.flatMap(missingVoters);

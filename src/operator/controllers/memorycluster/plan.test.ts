@@ -264,7 +264,8 @@ test("a new primary updates the pods' role labels and lastFailover, and records 
 });
 
 test('a lost majority sets Ready to False and Stalled to True, and restarts nothing', () => {
-  let lost = serving();
+  const alone = changed(serving(), 'shop-0001-002', { leader: '', quorum: false });
+  let lost = withMember(serving(), alone);
   for (const name of ['shop-0001-001', 'shop-0001-l01']) {
     lost = withMember(lost, { ...changed(lost, name, {}), status: null });
   }

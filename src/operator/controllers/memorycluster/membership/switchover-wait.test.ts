@@ -52,8 +52,16 @@ test('only the shard in a switchover is polled repeatedly, and the others once m
   expect([requests, reasonOf(status, 'Ready')]).toEqual([30 + 3 * 3 + 27, 'AllSlotsServed']);
 });
 
-test('a failed primary is reported after one poll', async () => {
-  const failed = withMember(before, { ...changed(before, OLD, {}), status: null });
+test.each([
+  [false, 'ShardUnavailable'],
+  [true, 'MembersUnknown'],
+])('a failed primary is reported after one poll (its pod is ready: %s)', async (ready, reason) => {
+  const old = changed(before, OLD, {});
+  const failed = withMember(before, {
+    ...old,
+    pod: old.pod && { ...old.pod, ready },
+    status: null,
+  });
   const { polls, status } = await planned([failed, after]);
-  expect([polls, reasonOf(status, 'Ready')]).toEqual([1, 'ShardUnavailable']);
+  expect([polls, reasonOf(status, 'Ready')]).toEqual([1, reason]);
 });

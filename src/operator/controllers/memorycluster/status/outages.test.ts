@@ -65,8 +65,10 @@ test('a zone that is down causes one Warning, and the condition ends with the ou
 
 test('a cause that two conditions report is recorded as one Event', () => {
   let observed = serving();
-  for (const name of ['shop-0001-001', MEMBER]) {
-    observed = withMember(observed, { ...changed(observed, name, {}), status: null });
+  for (const name of observed.members.keys()) {
+    const alone = changed(observed, name, { leader: '', quorum: false });
+    const isLost = ['shop-0001-001', MEMBER].includes(name);
+    observed = withMember(observed, isLost ? { ...alone, status: null } : alone);
   }
   const reasons = plan(observed, NOW).events.map(({ reason }) => reason);
   expect(reasons).toEqual(['ShardUnavailable', 'MajorityLost']);

@@ -98,3 +98,36 @@ test.each([
     expect(quorumOf(plan(observed, NOW))).toMatchObject({ status, reason });
   },
 );
+
+/** Returns a cluster of two shards in which the members selected by the bits of `mask` do not respond. */
+function withSilent(mask: number, others: Parameters<typeof changed>[2] = {}): Observed {
+  let observed = serving({ spec: { numShards: 2 } });
+  for (const [at, member] of [...observed.members.values()].entries()) {
+    const isSilent = (mask & (1 << at)) !== 0;
+    const next = isSilent ? { ...member, status: null } : changed(observed, member.name, others);
+    observed = withMember(observed, next);
+  }
+  return observed;
+}
+
+test('a serving cluster is never reported as down, whichever members the operator cannot reach', () => {
+  for (let mask = 1; mask < 64; mask++) {
+    const { status, events } = plan(withSilent(mask), NOW);
+    const reasons = [...status.conditions, ...events].map(({ reason }) => reason);
+    const alarms = reasons.filter((reason) => /MajorityLost|ShardUnavailable/.test(reason));
+    expect({ mask, alarms, phase: status.phase }).toEqual({ mask, alarms: [], phase: 'available' });
+    const primaries = status.shards.filter((_, at) => (mask & (1 << (3 * at))) === 0);
+    expect(reasonOf(status, 'Ready')).toBe(
+      primaries.length === 2 ? 'AllSlotsServed' : 'MembersUnknown',
+    );
+  }
+});
+
+test.each([0b011, 0b101, 0b110])(
+  'a survivor without a leader shows the loss of the majority before the probes fail (%i)',
+  (mask) => {
+    const { status } = plan(withSilent(mask, ALONE), NOW);
+    expect(reasonOf(status, 'Ready')).toBe('ShardUnavailable');
+    expect(reasonOf(status, 'Stalled')).toBe('MajorityLost');
+  },
+);
