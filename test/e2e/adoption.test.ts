@@ -4,6 +4,7 @@
  * repeated.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { MemoryCluster } from '#api/kinds.ts';
 import { eventually } from '#base/testing/eventually.ts';
 import { ClientPod } from './client-pod.ts';
 import { acl, memoryCluster, Namespace, secret, user } from './cluster.ts';
@@ -104,5 +105,42 @@ test('a cluster with a replaced member can be adopted again, with adoptClusterId
   await namespace.ready('shop');
   await namespace.settled('shop');
   expect((await namespace.cluster('shop')).status.clusterId).toBe(id);
+  await expectAnswer('new', new RegExp(`^${KEYS}$`));
+});
+
+/** Waits until the status records the request `apply-now`, and returns its result. */
+function applyNowResult(): Promise<string> {
+  return eventually('apply-now has ended', 120_000, async () => {
+    const { status } = await namespace.get<MemoryCluster>('memorycluster', 'shop');
+    return status?.commands.find(({ name }) => name === 'apply-now')?.result;
+  });
+}
+
+test('a deleted peer CA is recreated without a report of foreign volumes or of a lost majority', async () => {
+  await namespace.kubectl('delete', 'events', '--all');
+  await namespace.kubectl('delete', 'secret', 'shop-peer-ca');
+  await eventually('the CA exists', 60_000, () => namespace.get('secret', 'shop-peer-ca'));
+  // The result shows that the status was written after the CA was recreated.
+  await namespace.kubectl('annotate', 'memorycluster', 'shop', 'holdfast.dev/apply-now=@1');
+  expect(await applyNowResult()).toBe('NothingToApply');
+  await namespace.settled('shop');
+  expect((await namespace.warnings()).join('\n')).not.toMatch(
+    /ForeignVolume|IdentityConflict|MajorityLost/,
+  );
+  await expectAnswer('new', new RegExp(`^${KEYS}$`));
+});
+
+test('a MemoryCluster that is restored without its status does not repeat its commands', async () => {
+  const { metadata, status } = await namespace.cluster('shop');
+  await namespace.kubectl('delete', 'memorycluster', 'shop', '--cascade=orphan', '--wait');
+  const annotations = {
+    'holdfast.dev/apply-now': metadata.annotations?.['holdfast.dev/apply-now'],
+  };
+  await namespace.apply({
+    ...shop({ adoptClusterId: status.clusterId }),
+    metadata: { name: 'shop', annotations },
+  });
+  expect(await applyNowResult()).toMatch(/^Refused: the annotation is older than the status/);
+  await namespace.settled('shop');
   await expectAnswer('new', new RegExp(`^${KEYS}$`));
 });
