@@ -331,3 +331,19 @@ test('a restored cluster no longer needs its Snapshot and keeps status.restore',
   expect(planned.status).toMatchObject({ phase: 'available', restore: { place: 'p' } });
   expect(condition(planned, 'Accepted')).toContain('True');
 });
+
+test.each([
+  ['before the upload', NO_BACKUP_JOB, () => null],
+  ['after the upload', backupJob(RESTORED), initialSnapshotOf],
+])('a peer CA that is lost %s forms no shard until it is recreated', (_when, job, snapshotOf) => {
+  const observed = waiting(job, snapshotOf);
+  const { status: previous } = plan(observed, NOW);
+  const certificates = { ...observed.certificates, peerCa: null };
+  const lost = { ...observed, previous, certificates };
+  const planned = plan(lost, NOW);
+  expect(records(lost)).toEqual([]);
+  expect(planned.actions.filter(({ type }) => type.endsWith('backup-job'))).toEqual([]);
+  expect(planned.status.clusterId).toBe(previous.clusterId);
+  expect(condition(planned, 'Ready')).toMatch(/^False Restoring/);
+  expect(condition(planned, 'Stalled')).toBe('');
+});
