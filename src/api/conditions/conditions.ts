@@ -173,7 +173,7 @@ export const CLUSTER_CONDITIONS = {
         'Wait. If this persists, check the `Stalled` and `MembersReachable` conditions.',
       ],
       ShardUnavailable: [
-        'A shard has no serving primary.',
+        'A shard has no serving primary, or its last data member is terminating.',
         'Wait: failover takes seconds. If this persists, check the `QuorumHealthy` and `Stalled` conditions.',
       ],
       NobodyAdmitted: [

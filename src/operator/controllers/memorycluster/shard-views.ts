@@ -63,6 +63,15 @@ function viewOne(
       beginEmpty: `set suspend to true, delete the ConfigMap ${identityConfigMapName(name, shard)}, and set suspend to false`,
     },
   };
-  const view = viewShard(shardState, now);
+  const reported = viewShard(shardState, now);
+  const view = { ...reported, serves: reported.serves && keepsDataMember(observed, members) };
   return spec.suspend ? { ...view, membership: null, departed: [] } : view;
+}
+
+/** A terminating primary still responds, but its shard keeps serving only if another data member can take over. */
+function keepsDataMember(observed: Observed, members: readonly SeenMember[]): boolean {
+  return members.some(
+    ({ name, kind, status }) =>
+      kind === 'data' && status !== null && observed.members.get(name)?.pod?.deleting !== true,
+  );
 }

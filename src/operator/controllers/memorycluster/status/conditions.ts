@@ -93,7 +93,10 @@ export function factsOf(view: ClusterView, { settings, applied }: SettingsPlan):
     settings,
     appliedRevision: applied,
     isHealthy: (name) => isHealthy(members.get(name)),
-    isProbedReady: (name) => members.get(name)?.pod?.ready === true,
+    isProbedReady: (name) => {
+      const pod = members.get(name)?.pod;
+      return pod?.ready === true && !pod.deleting;
+    },
     describeLoss: (lost) => describeLoss(view, lost),
     peerPorts: `ports ${PEER_PORT} and ${HEARTBEAT_PORT}`,
   };

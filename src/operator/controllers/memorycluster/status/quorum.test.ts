@@ -131,3 +131,41 @@ test.each([0b011, 0b101, 0b110])(
     expect(reasonOf(status, 'Stalled')).toBe('MajorityLost');
   },
 );
+
+/** Returns a shard in which the pods selected by the bits of `terminating` are being deleted, but still ready. */
+function withTerminating(terminating: number, silent: number): Observed {
+  let observed = serving();
+  for (const [at, member] of [...observed.members.values()].entries()) {
+    const pod = member.pod && { ...member.pod, deleting: (terminating & (1 << at)) !== 0 };
+    const status = (silent & (1 << at)) === 0 ? member.status : null;
+    observed = withMember(observed, { ...member, pod, status });
+  }
+  return observed;
+}
+
+test('a shard whose data members are all terminating is unavailable, whichever members still respond', () => {
+  for (const terminating of [0b011, 0b111]) {
+    for (let silent = 0; silent < 7; silent++) {
+      const { status } = plan(withTerminating(terminating, silent), NOW);
+      const reported = [reasonOf(status, 'Ready'), status.ready, status.shards[0].state];
+      expect({ terminating, silent, reported }).toEqual({
+        terminating,
+        silent,
+        reported: ['ShardUnavailable', '0/1', 'unavailable'],
+      });
+    }
+  }
+});
+
+test('a shard stays ready while one of its data members responds and is not terminating', () => {
+  for (const terminating of [0b001, 0b010, 0b100, 0b101, 0b110]) {
+    const { status } = plan(withTerminating(terminating, 0), NOW);
+    const reported = [reasonOf(status, 'Ready'), status.ready, status.shards[0].state];
+    expect({ terminating, reported }).toEqual({
+      terminating,
+      reported: ['AllSlotsServed', '1/1', 'degraded'],
+    });
+  }
+  const { status } = plan(withTerminating(0b001, 0b010), NOW);
+  expect(reasonOf(status, 'Ready')).toBe('ShardUnavailable');
+});
