@@ -184,7 +184,7 @@ export const CLUSTER_CONDITIONS = {
       NotAccepted: NOT_ACCEPTED,
       Suspended: SUSPENDED,
       MembersUnknown: [
-        'The operator cannot reach any member, or a primary whose pod is ready. The cluster may still be serving clients.',
+        "The operator cannot reach a shard's primary, although its pod is ready. The cluster may still be serving clients.",
         MEMBERS_UNKNOWN_REMEDY,
       ],
     },

@@ -38,13 +38,6 @@ export function readyCondition(facts: ClusterFacts): ClusterIntent {
   if (isResuming(facts)) {
     return { type, status: 'False', reason: 'Resuming', message: 'the members are starting' };
   }
-  const isSilent = facts.shards.every(({ members }) =>
-    members.every(({ status }) => status === null),
-  );
-  if (isSilent && facts.isProbedReady !== null) {
-    const message = 'the operator cannot reach any member; clients may still be served';
-    return { type, status: 'Unknown', reason: 'MembersUnknown', message };
-  }
   const down = shardsWithout(facts, (shard) => shard.serves || isHidden(facts, shard));
   if (down.length === 0) {
     const message = `the operator cannot reach the primary of shard ${truncatedList(missing)}; clients may still be served`;

@@ -169,3 +169,21 @@ test('a shard stays ready while one of its data members responds and is not term
   const { status } = plan(withTerminating(0b001, 0b010), NOW);
   expect(reasonOf(status, 'Ready')).toBe('ShardUnavailable');
 });
+
+test('Ready suggests that clients are served only if the pods of a majority are ready', () => {
+  for (let ready = 0; ready < 8; ready++) {
+    for (let terminating = 0; terminating < 8; terminating++) {
+      let observed = withTerminating(terminating, 0b111);
+      for (const [at, member] of [...observed.members.values()].entries()) {
+        const pod = member.pod && { ...member.pod, ready: (ready & (1 << at)) !== 0 };
+        observed = withMember(observed, { ...member, pod });
+      }
+      const { status } = plan(observed, NOW);
+      const reasons = [reasonOf(status, 'Ready'), reasonOf(status, 'QuorumHealthy')];
+      const expected = [0b011, 0b101, 0b110, 0b111].includes(ready & ~terminating)
+        ? ['MembersUnknown', 'MembersUnknown']
+        : ['ShardUnavailable', 'MajorityLost'];
+      expect({ ready, terminating, reasons }).toEqual({ ready, terminating, reasons: expected });
+    }
+  }
+});
