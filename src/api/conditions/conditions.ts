@@ -395,7 +395,10 @@ export const CLUSTER_CONDITIONS = {
           'is too large, raise the memory limit. If an archive was refused, correct the time or `clusterId` in `restoreFrom`.',
       ],
       ForeignVolume: FOREIGN_VOLUME,
-      MajorityLost: MAJORITY_LOST,
+      MajorityLost: [
+        `${MAJORITY_LOST[0]} After a suspension or an adoption, its pods have five minutes to start.`,
+        MAJORITY_LOST[1],
+      ],
       VotersDisconnected: VOTERS_DISCONNECTED,
       DataLost: DATA_LOST,
       ZoneUnavailable: [

@@ -31,7 +31,7 @@ import {
   type DeletionPlan,
   protectionIncomplete,
 } from '#operator/controllers/memorycluster/storage/deletion.ts';
-import { SLOTS_WAIT } from '#operator/controllers/memorycluster/rollout/exclusion.ts';
+import { isStuck, SLOTS_WAIT } from '#operator/controllers/memorycluster/rollout/exclusion.ts';
 import { replacing } from '#control/status/membership.ts';
 import type { SettingsPlan } from '#operator/controllers/memorycluster/membership/member-requests.ts';
 import {
@@ -56,7 +56,7 @@ import { memberZoneSpread } from '#operator/controllers/memorycluster/membership
 import { describeLoss } from '#operator/controllers/memorycluster/membership/recovery.ts';
 import { tlsReady } from './certificates.ts';
 import { nodesDown } from './outages.ts';
-import { hasMajority, quorum } from '#control/status/quorum.ts';
+import { hasMajority, isOpening, quorum } from '#control/status/quorum.ts';
 import { tokenLoginReady } from './token-login.ts';
 import { clusterIdOf } from '#operator/controllers/memorycluster/storage/claims.ts';
 import { restartable } from '#operator/controllers/memorycluster/safety/restartable.ts';
@@ -136,7 +136,7 @@ export function evaluateConditions(findings: Findings, now: string): readonly Cl
     findings.following.condition,
     paused(findings),
     waitingSuspension(findings) ?? withHeldSlots(reconciling(findings), findings),
-    stalled(findings, quorumHealthy),
+    stalled(findings, quorumHealthy, now),
     nodesDown(view.observed.outages),
     limit && {
       type: 'ScalingLimited',
@@ -337,7 +337,7 @@ function awaitingNewVoters({ observed, members }: ClusterView): ClusterIntent | 
   return { type, status: 'True', reason, message };
 }
 
-function stalled(findings: Findings, evaluated: ClusterIntent): ClusterIntent | null {
+function stalled(findings: Findings, evaluated: ClusterIntent, now: string): ClusterIntent | null {
   const { view } = findings;
   const type = 'Stalled';
   if (view.intent.waits) {
@@ -385,9 +385,21 @@ function stalled(findings: Findings, evaluated: ClusterIntent): ClusterIntent | 
     return { type, status: 'True', reason, message };
   }
   const { reason, message } = evaluated;
-  if (reason !== 'MajorityLost' && reason !== 'VotersDisconnected')
-    return blockedChange(findings) ?? rejectedChange(view);
-  return { type, status: 'True', reason, message };
+  const isLost = reason === 'MajorityLost' && !awaitsMajority(findings, now);
+  if (isLost || reason === 'VotersDisconnected') return { type, status: 'True', reason, message };
+  return blockedChange(findings) ?? rejectedChange(view);
+}
+
+/** After a suspension or an adoption, the members start at different times, and the first one lacks a majority. */
+function awaitsMajority(findings: Findings, now: string): boolean {
+  const { view } = findings;
+  if (!['Creating', 'Resuming'].includes(ready(findings).reason)) return false;
+  return view.settled.every(
+    (shard) =>
+      hasMajority(shard) ||
+      isOpening(shard) ||
+      shard.present.some((member) => member.status === null && !isStuck(view, member, now)),
+  );
 }
 
 function blockedChange({ rollout: { scheduling } }: Findings): ClusterIntent | null {

@@ -12,9 +12,6 @@ const ORDINARY: ReadonlySet<string> = new Set([
   'Disabled',
 ]);
 
-/** The states that a cluster passes while its members start after a suspension. */
-const WHILE_RESUMING: ReadonlySet<string> = new Set(['MajorityLost', 'MembersUnknown']);
-
 /** Returns true if the condition deserves no Warning Event. */
 export function isOrdinary(
   { reason }: { readonly reason: string },
@@ -25,5 +22,7 @@ export function isOrdinary(
   // The volumes are only too small until they have grown to the size in the spec.
   if (reason === 'TooSmall' && view !== null)
     return smallestStorageBytes(view.context.spec) >= view.memory.wantedStorageBytes;
-  return WHILE_RESUMING.has(reason) && conditions.some((other) => other.reason === 'Resuming');
+  // A missing majority stalls the cluster unless its members are still starting.
+  if (reason === 'MajorityLost') return !conditions.some(({ type }) => type === 'Stalled');
+  return reason === 'MembersUnknown' && conditions.some((other) => other.reason === 'Resuming');
 }

@@ -187,3 +187,40 @@ test('Ready suggests that clients are served only if the pods of a majority are 
     }
   }
 });
+
+/** Returns a shard whose members in `silent` have had unready pods since `NOW`. The others have no leader. */
+function withStarting(silent: number, previous: Observed['previous']): Observed {
+  let observed = withAll(ALONE);
+  for (const [at, member] of [...observed.members.values()].entries()) {
+    const pod = member.pod && { ...member.pod, ready: false, readySince: NOW };
+    const status = (silent & (1 << at)) === 0 ? member.status : null;
+    observed = withMember(observed, { ...member, pod, status });
+  }
+  return { ...observed, previous };
+}
+
+function alarmsOf({ status, events }: Plan): readonly string[] {
+  const warnings = events.filter(
+    ({ type, reason }) => type === 'Warning' && reason === 'MajorityLost',
+  );
+  return [reasonOf(status, 'Stalled'), ...warnings.map(({ type }) => type)].filter(Boolean);
+}
+
+test.each([
+  ['a suspension', serving({ spec: { suspend: true } })],
+  ['an adoption', running()],
+])('members that start after %s stall the cluster only after five minutes', (_what, before) => {
+  for (const silent of [0b011, 0b101, 0b110, 0b111]) {
+    const first = plan(withStarting(silent, plan(before, NOW).status), NOW);
+    const waiting = withStarting(silent, first.status);
+    const alarms = [first, plan(waiting, after(299)), plan(waiting, after(300))].map(alarmsOf);
+    expect({ silent, alarms }).toEqual({ silent, alarms: [[], [], ['MajorityLost', 'Warning']] });
+  }
+});
+
+test('a serving cluster that loses its majority is stalled at once', () => {
+  const { status } = plan(serving(), NOW);
+  for (const silent of [0b011, 0b101, 0b110, 0b111]) {
+    expect(alarmsOf(plan(withStarting(silent, status), NOW))).toEqual(['MajorityLost', 'Warning']);
+  }
+});
