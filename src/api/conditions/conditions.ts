@@ -362,7 +362,8 @@ export const CLUSTER_CONDITIONS = {
     },
   },
   Stalled: {
-    meaning: 'The operator cannot make progress until you intervene.',
+    meaning:
+      'The operator cannot make progress until you intervene. After a suspension or an adoption, a majority has five minutes to start.',
     reasons: {
       Invalid: INVALID,
       NotAccepted: NOT_ACCEPTED,
@@ -395,10 +396,7 @@ export const CLUSTER_CONDITIONS = {
           'is too large, raise the memory limit. If an archive was refused, correct the time or `clusterId` in `restoreFrom`.',
       ],
       ForeignVolume: FOREIGN_VOLUME,
-      MajorityLost: [
-        `${MAJORITY_LOST[0]} After a suspension or an adoption, its pods have five minutes to start.`,
-        MAJORITY_LOST[1],
-      ],
+      MajorityLost: MAJORITY_LOST,
       VotersDisconnected: VOTERS_DISCONNECTED,
       DataLost: DATA_LOST,
       ZoneUnavailable: [
