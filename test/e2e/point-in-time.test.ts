@@ -130,7 +130,8 @@ describe.skipIf(NO_BUCKET !== null)('with the S3 server versitygw on PATH', () =
       metadata: { name: 'past' },
       spec: { clusterName: 'shop', beforeFlush: true },
     });
-    await namespace.waitFor('snapshot', 'past', { type: 'Ready', status: 'True' });
+    // The job replays the archive, and shares the CPUs with the other parallel test files.
+    await namespace.waitFor('snapshot', 'past', { type: 'Ready', status: 'True' }, 300_000);
     expect((await namespace.get<Snapshot>('snapshot', 'past')).status?.keys).toBe(KEYS);
     const history = await terminal.paste(
       blockOf('docs/how-to/point-in-time-recovery.md', 'holdfast history'),
