@@ -52,7 +52,9 @@ export async function refusedActions(
   // A poll can take seconds, so the claims and the keys are read after it.
   const current = needsMembers ? await withCurrentMembers(tools, observed) : observed;
   const claims = await currentClaims(tools, observed, written);
-  if (claims === null) return guarded;
+  // A plan that switches encryption on may have used a cached Secret that no longer exists.
+  if (claims === null || current.encryption?.problem !== observed.encryption?.problem)
+    return guarded;
   const fresh = { ...current, live: new Map([...current.live, ...claims]) };
   const evidence = evidenceOf(fresh);
   const refused: Action[] = [];
