@@ -1,6 +1,6 @@
 /** Holds the administrator's manifests: creates the cluster, applies it again, and reverts all mistakes. */
 import { ApiError } from '#kube/errors.ts';
-import { fieldAt, type KubeObject, stringAt } from '#kube/object.ts';
+import { fieldAt, type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import { OLD_IMAGE } from './database/member.ts';
 import { FOLLOWED } from './database/shard.ts';
 import { MAX_SHARDS } from './growth.ts';
@@ -85,6 +85,14 @@ export class Administrator {
     this.#world.store.apply(secret, 'kubectl');
   }
 
+  #runsWith(limit: string): boolean {
+    return this.#world.store.list('Pod').some((pod) => {
+      const [container] = listAt(pod, 'spec', 'containers');
+      const isRunning = stringAt(pod, 'status', 'phase') === 'Running';
+      return isRunning && stringAt(container, 'resources', 'limits', 'memory') === limit;
+    });
+  }
+
   /** Applies the good manifests, and follows the advice in the status. */
   repair(): void {
     const world = this.#world;
@@ -105,8 +113,9 @@ export class Administrator {
       this.good = { ...this.good, numShards: shards.length };
     const [, kept] = /set numShards to (\d+)/.exec(message) ?? [];
     if (kept !== undefined) this.good = { ...this.good, numShards: Number(kept) };
-    // The data has grown into memory that was added by mistake.
-    if (/limits.memory stays.* of data/.test(message) && 'autoscaling' in this.good)
+    // The data has grown into memory that was added by mistake. A limit with which no pod has run is still a mistake.
+    const [, limit] = /limits.memory stays (\w+).* of data/.exec(message) ?? [];
+    if (limit !== undefined && 'autoscaling' in this.good && this.#runsWith(limit))
       this.good = { ...this.good, resources: fieldAt(cluster, 'status', 'effective', 'resources') };
     const [, adoptClusterId] = /adoptClusterId to ([-\w]+)/.exec(message) ?? [];
     if (adoptClusterId !== undefined)

@@ -62,6 +62,7 @@ test.for([
   [101_582_210, 'a memory limit that fits no node is reverted while the shards are nearly full'],
   [36_554_724, 'StatefulSets are edited while their cluster is deleted with orphaned objects'],
   [101_582_286, 'the key Secret and a claim are deleted while encryption is being switched on'],
+  [95_495_849, 'a memory limit that fits no node is reverted during a suspension'],
 ] as const)('autoscaling seed %i keeps the rules: %s', { timeout: 300_000 }, async ([seed]) => {
   expect(await simulate('--autoscaling', seed)).toContain('1 seeds, 0 with violations');
 });
