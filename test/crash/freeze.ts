@@ -3,7 +3,9 @@
  * role, so it must detect the pause from its clocks before it sends any reply.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import { Redis } from 'ioredis';
 import { Prng } from '#base/prng.ts';
+import { until } from '#base/testing/eventually.ts';
 import { longestGapMs } from './rounds.ts';
 import { readyPrimary, trial, type Trial, type TrialResult, WRITTEN_WITHIN_MS } from './trial.ts';
 import { Watch } from './watch.ts';
@@ -89,11 +91,31 @@ async function freezeOnce(
   }
   await load.nextWrite(WRITTEN_WITHIN_MS);
   await cluster.ready();
+  await untilAllAreListed(cluster);
   for (const name of names) {
     if (cluster.restartsOf(name) > 0) ledger.violations.push(`${name} exited when it resumed`);
   }
   const gapMs = Math.round(longestGapMs(load.acknowledged, frozenAtMs));
   return `${kind} (${names.join(', ')}) froze for ${Math.round(wokenAtMs - frozenAtMs)} ms; no write for ${gapMs} ms`;
+}
+
+/**
+ * Waits until CLUSTER SLOTS lists every data member again. A replica can be ready before its primary lists it. ioredis
+ * forgets a member that a reply omits, and could then ask no other member when the primary is frozen.
+ */
+async function untilAllAreListed({ endpoints }: Trial['cluster']): Promise<void> {
+  for (const endpoint of endpoints) {
+    const client = new Redis(endpoint);
+    const listsAll = async (): Promise<boolean> => {
+      const ranges = await client.cluster('SLOTS');
+      return ranges.some(([, , ...members]) => members.length === endpoints.length);
+    };
+    try {
+      await until(listsAll, `port ${endpoint.port} lists all data members`, 5, WRITTEN_WITHIN_MS);
+    } finally {
+      client.disconnect();
+    }
+  }
 }
 
 async function chooseFrozen(
