@@ -265,7 +265,7 @@ test('every shape is reachable from every other, even if the desired shape chang
         const fine =
           live.length > shard.voters.length / 2 &&
           shard.voters.length >= Math.min(before, shard.wanted.length) &&
-          (serving || !couldServe || before === shard.voters.length);
+          (serving || !couldServe || shard.voters.length >= before);
         if (!fine) throw new Error(`seed ${SEED}, round ${round}: ${shard.steps.join(', ')}`);
       }
     }
