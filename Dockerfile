@@ -1,5 +1,5 @@
 # One image for the operator and the nodes. Works with a read-only root file system and as any user.
-FROM node:24-bookworm-slim AS packages
+FROM node:26-bookworm-slim AS packages
 WORKDIR /holdfast
 COPY package.json package-lock.json ./
 # The base image has Node, so omit the optional packages that install it.
@@ -9,7 +9,7 @@ RUN npm ci --omit=dev --omit=optional --no-audit --no-fund \
 
 # The bundled JavaScript starts in less than two thirds of the time of the sources. This stage also compiles the native
 # I/O module and, unless the checkout has them, the Lua interpreter and the vector kernel, which take a minute.
-FROM node:24-bookworm-slim AS programs
+FROM node:26-bookworm-slim AS programs
 RUN apt-get update -qq \
     && apt-get install -y -qq --no-install-recommends gcc libc6-dev \
     && rm -rf /var/lib/apt/lists/*
@@ -23,7 +23,7 @@ RUN node tools/build/native/main.ts --required
 # No pod serves the console, so its page is not built.
 RUN npm run build:programs
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 LABEL org.opencontainers.image.title="Holdfast" \
       org.opencontainers.image.description="A Redis-compatible durable in-memory database for Kubernetes" \
       org.opencontainers.image.licenses="Apache-2.0"

@@ -20,7 +20,7 @@ jobs:
     steps:
     - uses: actions/checkout@v4
     - uses: actions/setup-node@v4
-      with: {node-version: 22}
+      with: {node-version: 26}
     - run: npm test
 
   system:

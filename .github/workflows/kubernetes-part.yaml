@@ -19,7 +19,7 @@ jobs:
       # The upgrade test builds the last release from the history.
       with: {fetch-depth: 0}
     - uses: actions/setup-node@v4
-      with: {node-version: 24}
+      with: {node-version: 26}
     - uses: actions/setup-go@v5
       with: {go-version: stable, cache: false}
     - uses: azure/setup-helm@v4

@@ -23,7 +23,7 @@ jobs:
     steps:
     - uses: actions/checkout@v4
     - uses: actions/setup-node@v4
-      with: {node-version: 24}
+      with: {node-version: 26}
     - uses: azure/setup-helm@v4
     - run: sudo apt-get update && sudo apt-get install --yes buildah qemu-user-static skopeo
     - name: Build

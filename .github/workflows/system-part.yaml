@@ -23,7 +23,7 @@ jobs:
     - uses: actions/checkout@v4
       with: {fetch-depth: 0}
     - uses: actions/setup-node@v4
-      with: {node-version: 24}
+      with: {node-version: 26}
     - uses: actions/setup-go@v5
       with: {go-version: stable, cache: false}
     - uses: azure/setup-helm@v4

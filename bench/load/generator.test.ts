@@ -10,7 +10,7 @@ afterEach(() => server.close());
 async function serve(reply: string): Promise<number> {
   server = createServer((socket) => {
     socket.on('error', () => {});
-    socket.on('data', (chunk) => {
+    socket.on('data', (chunk: Buffer) => {
       const commands = chunk.filter((byte) => byte === 0x2a).length;
       socket.write(reply.repeat(commands));
     });

@@ -76,7 +76,7 @@ function loadKey(path: string): KeyObject {
   if (!existsSync(path)) {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     // If two processes create the key, both use the first one.
-    createFile(path, privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(), 0o600);
+    createFile(path, privateKey.export({ type: 'pkcs8', format: 'pem' }), 0o600);
   }
   const pem = readFileSync(path);
   try {

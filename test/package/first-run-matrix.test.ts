@@ -1,6 +1,6 @@
 /**
  * Runs the README's commands in fresh clones, with each supported Node and the npm that it ships. first-run.test.ts
- * covers Node 20, and install.test.ts installs the package and the Git URL with Node 18.
+ * covers Node 26, and install.test.ts installs the package and the Git URL with Node 18.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -20,6 +20,7 @@ test('with Node 18.0 and npm 8, setup compiles Lua and both commands pass', SLOW
 
 test.each([
   { node: '18.19.0', npm: '9.2.0' },
+  { node: '20.19.5', npm: '10.8.2' },
   { node: '22.20.0', npm: '10.9.3' },
 ])('the quickstart runs with Node $node and npm $npm', SLOW, async (versions) => {
   const clone = await freshClone(versions);
@@ -35,7 +36,7 @@ test('with Node 18.20 and npm 10, setup repairs a plain installation', SLOW, asy
   // A later installation deletes the link to the project's Node again.
   await clone.machine.run(clone.folder, 'npm install && npm run setup');
   const versions = 'npm run --silent env -- sh -c "node --version && oxlint --version"';
-  expect(await clone.machine.run(clone.folder, versions)).toMatch(/^v24\./);
+  expect(await clone.machine.run(clone.folder, versions)).toMatch(/^v26\./);
 });
 
 test(

@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import { freshClone, MINUTES, runQuickstart } from './first-run.ts';
 
-test('the quickstart runs in a fresh clone with Node 20 and npm 10', {
+test('the quickstart runs in a fresh clone with Node 26 and npm 11', {
   timeout: 12 * MINUTES,
 }, async () => {
-  const clone = await freshClone({ node: '20.19.5', npm: '10.8.2' });
+  const clone = await freshClone({ node: '26.0.0', npm: '11.12.1' });
   await clone.machine.cacheWasm();
   expect(await runQuickstart(clone)).not.toContain('Could not');
   expect(await clone.machine.run(clone.folder, 'sh bin/setup 2>&1; git status --short')).toBe('');

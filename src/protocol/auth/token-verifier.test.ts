@@ -121,7 +121,7 @@ test('malformed and weak keys are ignored, and the other keys work', () => {
     { ...ecKey, y: ecKey['x'] },
     generateKeyPairSync('rsa', { modulusLength: 1024 }).publicKey.export({ format: 'jwk' }),
     generateKeyPairSync('ec', { namedCurve: 'P-384' }).publicKey.export({ format: 'jwk' }),
-  ] as TokenTrust['keys'];
+  ] as unknown as TokenTrust['keys'];
   const { verify, warn } = trusting({ ...rsa.trust, keys: [...unusable, rsaKey] });
   expect(warn.mock.calls).toEqual([[{ ignored: unusable.length }, expect.any(String)]]);
   expect(verify(token())).toEqual({ subject: SUBJECT });

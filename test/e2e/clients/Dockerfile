@@ -1,6 +1,6 @@
 # The client image of the e2e tests: redis-cli, redis-py, ioredis and node-redis, the programs that record acknowledged
 # writes, and the applications from test/wire that have no cluster support.
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 RUN apt-get update -qq \
  && apt-get install -y -qq --no-install-recommends python3 python3-pip redis-tools \
  && rm -rf /var/lib/apt/lists/*

@@ -173,7 +173,7 @@ export class HeartbeatThread {
       });
       worker.on('error', (error) => {
         reason = (error as Error).message;
-        reject(error as Error);
+        reject(error);
       });
       worker.on('exit', () => {
         reject(new Error(reason));

@@ -1,0 +1,2 @@
+# This build fails if the base image is not available.
+FROM node:26-bookworm-slim
