@@ -40,7 +40,8 @@ export function languageOptions(): string[] {
   ];
   const headers = candidates.find((folder) => existsSync(join(folder, 'node_api.h')));
   if (headers === undefined) throw new Error(`Node's headers are not in ${candidates[0]}`);
-  return ['-std=gnu11', '-D_GNU_SOURCE', '-isystem', headers];
+  // C23, by the name that Debian 12's GCC, which builds the image, also accepts.
+  return ['-std=gnu2x', '-D_GNU_SOURCE', '-isystem', headers];
 }
 
 /** Writes `output` atomically. Throws with the compiler's messages. */

@@ -15,7 +15,7 @@ enum { LANES = 4, BLOCK_BYTES = LANES * sizeof(__m128i) };
  * Folds whole blocks into one block with the same remainder, whose CRC zlib then computes (Gopal et al., "Fast CRC
  * Computation for Generic Polynomials Using PCLMULQDQ Instruction").
  */
-__attribute__((target("pclmul"))) static uLong fold(uint32_t seed, const uint8_t *bytes, size_t blocks) {
+[[gnu::target("pclmul")]] static uLong fold(uint32_t seed, const uint8_t *bytes, size_t blocks) {
   /* x^480 and x^544 modulo the polynomial, bit-reflected. They move the halves of a lane forward by one block. */
   const __m128i shift = _mm_set_epi64x(0x1c6e41596, 0x154442bd4);
   const __m128i_u *next = (const __m128i_u *)bytes;

@@ -45,7 +45,7 @@ void events_add(Io *io, EventKind kind, int32_t handle, int32_t start, int32_t e
   event[3] = end;
 }
 
-static void on_idle(uv_idle_t *idle) { (void)idle; }
+static void on_idle(uv_idle_t *) {}
 
 static void on_check(uv_check_t *check) {
   Io *io = check->data;

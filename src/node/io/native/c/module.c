@@ -130,8 +130,7 @@ static napi_value start(napi_env env, napi_callback_info info) {
   return NULL;
 }
 
-static void free_context(napi_env env, void *context, void *hint) {
-  (void)env, (void)hint;
+static void free_context(napi_env, void *context, void *) {
   SSL_CTX_free(context);
 }
 
@@ -365,8 +364,7 @@ static napi_value crc_of(napi_env env, napi_callback_info info) {
   return number(env, at == end ? seed : checksum(seed, bytes.bytes + at, (size_t)(end - at)));
 }
 
-static napi_value trim_heap(napi_env env, napi_callback_info info) {
-  (void)env, (void)info;
+static napi_value trim_heap(napi_env, napi_callback_info) {
 #ifdef __GLIBC__
   malloc_trim(0);
 #endif
@@ -381,8 +379,7 @@ void io_handle_closed(Io *io) {
   free(io);
 }
 
-static void clean_up(napi_async_cleanup_hook_handle handle, void *argument) {
-  (void)handle;
+static void clean_up(napi_async_cleanup_hook_handle, void *argument) {
   Io *io = argument;
   io->is_closing = true;
   for (size_t fd = 0; fd < io->slot_count; fd++) {

@@ -9,8 +9,7 @@
 static const unsigned char SESSION_CONTEXT[] = "holdfast";
 
 /* Keeps OpenSSL from asking the terminal for the passphrase of an encrypted key. */
-static int no_passphrase(char *into, int size, int is_writing, void *data) {
-  (void)into, (void)size, (void)is_writing, (void)data;
+static int no_passphrase(char *, int, int, void *) {
   return -1;
 }
 
@@ -61,15 +60,13 @@ static bool trust(SSL_CTX *context, const TlsSettings *settings) {
 }
 
 /* OpenSSL stores the name in a TLS 1.2 session only if the server accepts it. */
-static int accept_server_name(SSL *tls, int *alert, void *data) {
-  (void)tls, (void)alert, (void)data;
+static int accept_server_name(SSL *, int *, void *) {
   return SSL_TLSEXT_ERR_OK;
 }
 
 /* A resumption verifies no certificate, so a session whose certificate has expired needs a full handshake. */
-static SSL_TICKET_RETURN check_ticket(SSL *tls, SSL_SESSION *session, const unsigned char *key_name, size_t length,
-                                      SSL_TICKET_STATUS status, void *data) {
-  (void)tls, (void)key_name, (void)length, (void)data;
+static SSL_TICKET_RETURN check_ticket(SSL *, SSL_SESSION *session, const unsigned char *, size_t,
+                                      SSL_TICKET_STATUS status, void *) {
   if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) return SSL_TICKET_RETURN_IGNORE_RENEW;
   const X509 *peer = SSL_SESSION_get0_peer(session);
   if (peer != NULL && X509_cmp_current_time(X509_get0_notAfter(peer)) <= 0) return SSL_TICKET_RETURN_IGNORE_RENEW;

@@ -78,8 +78,7 @@ static int bio_read(BIO *bio, char *into, size_t length, size_t *count) {
   return 1;
 }
 
-static long bio_control(BIO *bio, int command, long number, void *pointer) {
-  (void)bio, (void)number, (void)pointer;
+static long bio_control(BIO *, int command, long, void *) {
   return command == BIO_CTRL_FLUSH;
 }
 
