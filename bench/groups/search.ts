@@ -98,7 +98,7 @@ async function tune(
   efs: readonly number[],
 ): Promise<Omit<QueryMeasurement, 'rate'>> {
   let low = 0;
-  for (let high = efs.length - 1; low < high; ) {
+  for (let high = efs.length - 1; low < high;) {
     const middle = (low + high) >>> 1;
     if ((await engine.recall(efs[middle])) >= recall) high = middle;
     else low = middle + 1;

@@ -60,7 +60,7 @@ export class CheckedConnection {
   }
 
   #compare(bytes: Uint8Array): void {
-    for (let rest = bytes; rest.length > 0; ) {
+    for (let rest = bytes; rest.length > 0;) {
       const piece = this.#expected.pop() ?? new Uint8Array(0);
       const length = Math.min(piece.length, rest.length);
       if (

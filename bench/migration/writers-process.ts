@@ -84,7 +84,7 @@ async function chase(): Promise<void> {
   const shards = await Promise.all(ports.map(connect));
   for (const command of chased) {
     // This slot may already have migrated together with the previous one.
-    for (let isHere = await shards[0](command); isHere; ) {
+    for (let isHere = await shards[0](command); isHere;) {
       await sleep(1);
       const sentMs = performance.now();
       isHere = (await follow(shards, 0, command)) === 0;

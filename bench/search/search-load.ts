@@ -39,7 +39,7 @@ export class SearchLoad implements Engine {
 
   async warmUp(): Promise<void> {
     const { efs } = this.#plan;
-    for (let left = WARM_UP_QUERIES; left > 0; ) left -= (await this.#search(efs[0])).length;
+    for (let left = WARM_UP_QUERIES; left > 0;) left -= (await this.#search(efs[0])).length;
   }
 
   recall(ef: number): Promise<number> {

@@ -14,8 +14,7 @@ export interface SteadyLoad {
 
 /** Each request is answered with the samples since the previous one. */
 export type LoadRequest =
-  | { readonly type: 'start'; readonly port: number }
-  | { readonly type: 'take' | 'stop' };
+  { readonly type: 'start'; readonly port: number } | { readonly type: 'take' | 'stop' };
 
 type Kind = 'get' | 'set' | 'generator';
 
@@ -82,7 +81,7 @@ export class Generator {
     const samples: Samples[] = [];
     let seconds = 0;
     const collect = async (): Promise<void> => {
-      for (let isLast = false; !isLast; ) {
+      for (let isLast = false; !isLast;) {
         await sleep(SECOND_MS);
         isLast = seconds > 0;
         samples.push(await this.#ask({ type: isLast ? 'stop' : 'take' }));

@@ -36,7 +36,7 @@ function pin(pid: number, cpus: string | number): void {
 
 /** After an interruption, the group has running processes, and exiting ones that cannot be moved. */
 function removeGroup(controller: string, path: string): void {
-  for (const endMs = Date.now() + EXIT_TIMEOUT_MS; existsSync(path); ) {
+  for (const endMs = Date.now() + EXIT_TIMEOUT_MS; existsSync(path);) {
     try {
       for (const pid of readFileSync(join(path, 'cgroup.procs'), 'utf8').match(/\d+/g) ?? [])
         writeFileSync(join(CGROUPS, controller, 'cgroup.procs'), pid);

@@ -247,14 +247,7 @@ export function companionPolicyName(cluster: string, companion: Companion): stri
 
 /** The tasks that a backup job can run. */
 export type BackupTaskKind =
-  | 'backup'
-  | 'copy'
-  | 'verify'
-  | 'export'
-  | 'remove'
-  | 'plan'
-  | 'replay'
-  | 'restore';
+  'backup' | 'copy' | 'verify' | 'export' | 'remove' | 'plan' | 'replay' | 'restore';
 
 /**
  * Returns the name of a backup job's Job, Secret and NetworkPolicy. The name is stable across reconciles of the owning

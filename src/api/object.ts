@@ -1,12 +1,7 @@
 /** Declares the fields common to all Kubernetes objects as JSON types, so that pure modules need no client library. */
 
 export type Json =
-  | string
-  | number
-  | boolean
-  | null
-  | readonly Json[]
-  | { readonly [key: string]: Json };
+  string | number | boolean | null | readonly Json[] | { readonly [key: string]: Json };
 
 export interface OwnerReference {
   readonly apiVersion: string;

@@ -183,7 +183,7 @@ function slowDisks(target: Target): Action | null {
   const isHung = random.chance(0.3);
   return onVictims(target, ['disk'], (host) =>
     host.withDisk(async (disk) => {
-      for (const endMs = performance.now() + lastsMs; performance.now() < endMs; ) {
+      for (const endMs = performance.now() + lastsMs; performance.now() < endMs;) {
         await disk.stall(isHung ? lastsMs : random.below(SHORT_STALL_MS));
       }
     }),

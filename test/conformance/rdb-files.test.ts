@@ -126,7 +126,7 @@ async function keysOf(connection: RedisConnection): Promise<string[]> {
       '0',
       '',
     ];
-    for (let at = 0; at < list.length; ) {
+    for (let at = 0; at < list.length;) {
       const start = list.indexOf('\r\n', at) + 2;
       const end = start + Number(list.slice(at + 1, start - 2));
       keys.push(list.slice(start, end));

@@ -57,7 +57,7 @@ class Stream {
   /** Parses the effects recorded since the last call. */
   follow(effects: ByteWriter): void {
     const effect = new EffectReader();
-    for (effect.open(effects.bytes, this.read, effects.length); effect.next(); ) {
+    for (effect.open(effects.bytes, this.read, effects.length); effect.next();) {
       const { op, bytes, keyStart, keyEnd, end } = effect;
       const hasKey = op !== EFFECT.flushAll && op !== EFFECT.dropSlot;
       this.#note(hasKey ? nameOf(bytes, keyStart, keyEnd) : null, end);

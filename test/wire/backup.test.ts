@@ -42,7 +42,7 @@ test('each member creates a snapshot with all writes that were acknowledged befo
     const file = (await member.snapshots()).files.find((candidate) => candidate.index === covering);
     const sizeBytes = file?.sizeBytes ?? 0;
     const reader = new SnapshotReader(null);
-    for (let offset = 0; offset < sizeBytes; ) {
+    for (let offset = 0; offset < sizeBytes;) {
       const piece = await member.snapshotPiece(covering, offset, 3_000_001);
       expect(piece.length).toBe(Math.min(3_000_001, sizeBytes - offset));
       reader.push(piece);

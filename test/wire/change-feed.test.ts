@@ -35,10 +35,10 @@ async function replay(reader: FeedReader, lastIndex: number): Promise<string> {
       skipped: (reason) => expect.fail(reason),
     },
   });
-  for (let after = ORIGIN; after.index < lastIndex; ) {
+  for (let after = ORIGIN; after.index < lastIndex;) {
     const result = await reader.read(after);
     if (result.kind !== 'entries') throw new Error(result.message);
-    for (const cursor = new FrameCursor(result.frames); cursor.next(); ) {
+    for (const cursor = new FrameCursor(result.frames); cursor.next();) {
       expect(cursor.kind === KIND_SETTINGS && cursor.payload.length > 0).toBe(false);
       tracker.apply(cursor);
     }

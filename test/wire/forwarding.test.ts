@@ -75,7 +75,7 @@ async function converse(requests: string, random: Prng): Promise<string> {
     answers += bytes.toString('latin1');
   });
   const over = once(socket, 'end');
-  for (let at = 0; at < requests.length; ) {
+  for (let at = 0; at < requests.length;) {
     const end = at + 1 + random.below(random.below(3) === 0 ? 5000 : 40);
     socket.write(requests.slice(at, end));
     at = end;

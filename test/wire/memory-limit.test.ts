@@ -379,7 +379,7 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
       return (await client.exchange(transaction(sets))).tail;
     };
     expect(await grow(100)).toMatch(/-EXECABORT .* OOM /);
-    for (let count = 9; (await grow(count)).includes('-EXECABORT'); ) count--;
+    for (let count = 9; (await grow(count)).includes('-EXECABORT');) count--;
     const primary = (await cluster.primaryOf('0001')) ?? '';
     const { digest } = await cluster.digestOf(primary);
     for (const { name } of cluster.members()) expect(cluster.restartsOf(name)).toBe(0);
@@ -396,7 +396,7 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
   test('connections are refused before they exhaust the memory', async () => {
     const { client: port } = await portsOf('primary');
     let accepted = 0;
-    for (let refused = false; !refused && accepted < 10_000; ) {
+    for (let refused = false; !refused && accepted < 10_000;) {
       const batch = await Promise.all(times(50, async () => (await open(port)).ping()));
       refused = batch.some((reply) => !reply.startsWith('-NOAUTH'));
       if (!refused) accepted += batch.length;

@@ -50,7 +50,7 @@ export class Archive implements ArchiveId {
   /** Returns the first index of the first range that has an entry later than `timeMs`; null if there is none. */
   async findRangeAfter(chain: Chain, timeMs: number): Promise<number | null> {
     let found: number | null = null;
-    for (let low = chain.after.index + 1, high = chain.tail?.last.index ?? 0; low <= high; ) {
+    for (let low = chain.after.index + 1, high = chain.tail?.last.index ?? 0; low <= high;) {
       const middle = Math.floor((low + high) / 2);
       const first = (await lastRanges(this, chain, 1, middle)).at(0);
       const header = first === undefined ? null : await this.readHeader(chain, first);

@@ -51,7 +51,7 @@ export class FollowingTracker {
   ): number {
     const reader = this.#reader;
     let sourceMs = 0;
-    for (reader.open(bytes, start, end); reader.next(); ) {
+    for (reader.open(bytes, start, end); reader.next();) {
       const change = readStateChange(reader);
       if (change?.kind === 'mode') this.#setMode(change.mode, entry);
       if (change?.kind !== 'position') continue;

@@ -47,7 +47,7 @@ export async function* rangeBatches(
   to: number,
 ): AsyncGenerator<number[]> {
   // The listed span grows, so that a caller that stops early lists little.
-  for (let next = from, span = FIRST_SPAN; next <= Math.min(to, MAX_INDEX); ) {
+  for (let next = from, span = FIRST_SPAN; next <= Math.min(to, MAX_INDEX);) {
     const last = Math.min(to, next + span - 1);
     const batch = await select(scanRanges(archive, chain, next, last), BATCH_RANGES, 'lowest');
     if (batch.length > 0) yield batch;

@@ -101,7 +101,7 @@ async function loadChain(
   const collect = collectInto(unreadable, id);
   const read = (first: number): Promise<RangeHeader | null> =>
     archive.readHeader(id, first).catch(collect);
-  for (let to = Infinity; ; ) {
+  for (let to = Infinity; ;) {
     const indexes = await lastRanges(archive, id, BATCH_RANGES, to);
     const tail = await findTail(indexes, read);
     if (tail !== null) return chainEndingAt(tail);

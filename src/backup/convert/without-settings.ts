@@ -60,7 +60,7 @@ class SettingsFilter {
   /** Returns the blocks that `piece` completes. They are valid until the next call. */
   push(piece: Uint8Array): Uint8Array {
     this.#output.length = 0;
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       if (this.#isComplete)
         throw new SnapshotCorruptError(this.#offset + at, 'unexpected data after the trailer');
       at = this.#reader.take(piece, at);

@@ -41,7 +41,7 @@ export class BatchScanner {
     this.findings = [];
     this.deletedKeys = 0;
     this.sourceTimeMs = 0;
-    for (reader.open(bytes, start, end); reader.next(); ) {
+    for (reader.open(bytes, start, end); reader.next();) {
       if (reader.op === EFFECT.delete) this.deletedKeys++;
       const sourceTimeMs = sourceTimeIn(reader);
       if (sourceTimeMs !== null) {

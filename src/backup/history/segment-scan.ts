@@ -46,7 +46,7 @@ export class SegmentScan {
   /** Scans the entries of the next range. Returns false if the segment has ended. */
   push(entries: Uint8Array): boolean {
     const { firstIndex, endIndex, period } = this.#bounds;
-    for (const frame = new FrameCursor(entries); frame.next(); ) {
+    for (const frame = new FrameCursor(entries); frame.next();) {
       const { index, timeMs } = frame;
       if (index < firstIndex) continue;
       if (timeMs > period.toMs || (index >= endIndex && !continuesUnit(frame))) return false;

@@ -21,7 +21,7 @@ export class ChunkReader {
 
   /** Yields the next `count` bytes, or fewer at the end of the stream. */
   async *take(count = Infinity): AsyncGenerator<Uint8Array> {
-    for (let left = count; left > 0 && (await this.peek(1)).length > 0; ) {
+    for (let left = count; left > 0 && (await this.peek(1)).length > 0;) {
       const piece = this.#buffer.subarray(0, Math.min(left, this.#buffer.length));
       this.#buffer = this.#buffer.subarray(piece.length);
       left -= piece.length;

@@ -51,7 +51,7 @@ export class SnapshotDelivery {
 
   /** Queues a copy of the bytes, so the caller may reuse its buffer. */
   add(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const filled = this.totalBytes % CHUNK_BYTES;
       if (filled === 0) this.#pending.push(this.#buffers.take());
       const part = bytes.subarray(at, at + CHUNK_BYTES - filled);

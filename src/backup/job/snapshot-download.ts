@@ -22,7 +22,7 @@ export interface SourceFile extends SnapshotFile {
 /** Rejects with `SnapshotPending` if the header is not written yet. */
 export async function readHead(file: SourceFile): Promise<SnapshotHead> {
   const reader = new SnapshotReader(null);
-  for (let offset = 0; reader.head === null; ) {
+  for (let offset = 0; reader.head === null;) {
     const bytes = await readPiece(file, offset, HEAD_BYTES);
     if (bytes.length === 0) throw new NodeClientError('SnapshotGone', `no bytes at ${offset}`);
     reader.push(bytes);

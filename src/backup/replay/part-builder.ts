@@ -104,7 +104,7 @@ export class PartBuilder {
     if (lastIndex === baseIndex) return;
     let unreportedBytes = this.#rangeBytes;
     for await (const { header, entries } of this.#plan.archive.ranges(chain, baseIndex + 1)) {
-      for (const frame = new FrameCursor(entries); frame.next() && frame.index <= lastIndex; ) {
+      for (const frame = new FrameCursor(entries); frame.next() && frame.index <= lastIndex;) {
         if (frame.index <= baseIndex) continue;
         replayer.apply(frame);
         this.#memory.afterEntry(name);

@@ -37,7 +37,7 @@ export async function writePart(
   const counter = beginScan(keyspace, head, (bytes) => {
     sizeBytes += bytes.length;
   });
-  for (let yieldedAtBytes = 0; !counter.step(RECORDS_PER_STEP); ) {
+  for (let yieldedAtBytes = 0; !counter.step(RECORDS_PER_STEP);) {
     if (sizeBytes - yieldedAtBytes < YIELD_BYTES) continue;
     yieldedAtBytes = sizeBytes;
     onCounted?.(sizeBytes);

@@ -95,7 +95,7 @@ export class ReplayMemory {
     const { keyspace } = this;
     const file = this.#file;
     if (keyspace.tier === null || file === null) return;
-    for (let idleSlices = 0, leastBytes = keyspace.heldBytes; idleSlices < maxIdleSlices; ) {
+    for (let idleSlices = 0, leastBytes = keyspace.heldBytes; idleSlices < maxIdleSlices;) {
       const hasWorked = keyspace.tier.work();
       if (!file.complete() && !hasWorked) return;
       idleSlices = keyspace.heldBytes < leastBytes ? 0 : idleSlices + 1;

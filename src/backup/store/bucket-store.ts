@@ -62,7 +62,7 @@ export class BucketStore implements Store {
   async *#pages(prefix: string): AsyncIterable<readonly StoredObject[]> {
     const bucket = this.#bucket;
     const used = new Set<string>();
-    for (let token = ''; ; ) {
+    for (let token = ''; ;) {
       used.add(token);
       const current = token;
       const page = await bucket.requests.run('list objects', () => bucket.getPage(prefix, current));

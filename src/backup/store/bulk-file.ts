@@ -58,7 +58,7 @@ export async function writeWhole(
 }
 
 async function writePiece(file: FileHandle, piece: Uint8Array, position: number): Promise<void> {
-  for (let at = 0; at < piece.length; ) {
+  for (let at = 0; at < piece.length;) {
     at += (await file.write(piece, at, piece.length - at, position + at)).bytesWritten;
   }
 }
@@ -78,7 +78,7 @@ export async function* readFrom(path: string, from: number): AsyncIterable<Uint8
       return buffer.subarray(0, (await file.read(buffer, 0, buffer.length, position)).bytesRead);
     };
     reading = read(from);
-    for (let at = from; reading !== null; ) {
+    for (let at = from; reading !== null;) {
       const chunk: Uint8Array = await reading;
       at += chunk.length;
       reading = chunk.length > 0 && at < size ? read(at) : null;

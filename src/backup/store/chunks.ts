@@ -17,7 +17,7 @@ export async function* cut(
   for await (const chunk of content) {
     bytes += chunk.length;
     if (typeof size === 'number' && bytes > size) break;
-    for (let from = 0; from < chunk.length; ) {
+    for (let from = 0; from < chunk.length;) {
       buffer ??= await nextBuffer();
       const part = chunk.subarray(from, from + pieceBytes - filled);
       buffer.set(part, filled);

@@ -166,7 +166,7 @@ async function* split(
     yield* content;
   };
   for await (const chunk of chunks()) {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (filled === frame.length) {
         yield [frame, false];
         filled = 0;

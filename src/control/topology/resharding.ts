@@ -146,7 +146,7 @@ function freeSlots(owners: readonly Owner[]): readonly SlotRange[] {
 /** Returns the ranges of slots whose entry in `marks` equals `mark`. */
 function rangesOf(marks: Uint8Array, mark: 0 | 1): readonly SlotRange[] {
   const ranges: SlotRange[] = [];
-  for (let first = marks.indexOf(mark); first !== -1; ) {
+  for (let first = marks.indexOf(mark); first !== -1;) {
     const next = marks.indexOf(1 - mark, first);
     const end = next === -1 ? SLOT_COUNT : next;
     ranges.push([first, end - 1]);

@@ -56,7 +56,7 @@ test('a primary without replicas is restarted without a switchover', () => {
 test('the primaries of all shards come last', () => {
   let members = [...shard('0002'), ...shard('0001')];
   const turns: string[] = [];
-  for (let step = nextRolloutStep(members); step.step === 'restart'; ) {
+  for (let step = nextRolloutStep(members); step.step === 'restart';) {
     turns.push(step.member);
     members = set(members, step.member, { current: true });
     step = nextRolloutStep(members);

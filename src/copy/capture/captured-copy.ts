@@ -112,7 +112,7 @@ export class CapturedCopy {
       if (!(await this.#copyChanges(verification))) return null;
       if (writesSinceStop(await observe(sides)).length > 0) break;
     }
-    for (let left = changes.size; left > 0; ) {
+    for (let left = changes.size; left > 0;) {
       const keys = await this.#steps.copyChanges();
       await verification.recheck(keys);
       left -= keys.length || left;

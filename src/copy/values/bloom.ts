@@ -19,7 +19,7 @@ async function scan(key: KeyAccess, iterator: number): Promise<[number, string]>
 
 /** Yields the bit arrays in pieces that start at the same offsets on every server, each with its iterator. */
 async function* pieces(key: KeyAccess): AsyncGenerator<[number, string], void> {
-  for (let iterator = 1; ; ) {
+  for (let iterator = 1; ;) {
     const [next, chunk] = await scan(key, iterator);
     if (next === 0) return;
     for (let at = 0; at < chunk.length; at += PIECE_BYTES) {

@@ -23,7 +23,7 @@ const MAX_ID = '18446744073709551615-18446744073709551615';
 async function* pages<Row extends Entry | Pending>(
   read: (start: string) => Promise<Row[]>,
 ): AsyncGenerator<Row[], void> {
-  for (let start = '-'; start !== `(${MAX_ID}`; ) {
+  for (let start = '-'; start !== `(${MAX_ID}`;) {
     const rows = await read(start);
     if (rows.length === 0) return;
     yield rows;

@@ -89,7 +89,7 @@ export async function firstMismatch<Item extends Value>(
   read: (key: KeyAccess) => AsyncGenerator<ArrayLike<Item>, void>,
 ): Promise<Mismatch<Item> | null> {
   const readers = [read(source), read(target)];
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const steps = await Promise.all(readers.map((reader) => reader.next()));
     if (steps.every(({ done }) => done === true)) return null;
     const [a, b] = steps.map((step): ArrayLike<Item> => (step.done === true ? [] : step.value));

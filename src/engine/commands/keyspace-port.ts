@@ -45,13 +45,7 @@ type Changes =
   | 'setString';
 type ValueTypes = 'apiOf' | 'hashes' | 'lists' | 'sets' | 'sortedSets' | 'streamGroups' | 'streams';
 type Parts =
-  | 'captures'
-  | 'events'
-  | 'indexCatalog'
-  | 'libraries'
-  | 'random'
-  | 'scratch'
-  | 'statistics';
+  'captures' | 'events' | 'indexCatalog' | 'libraries' | 'random' | 'scratch' | 'statistics';
 type State =
   | 'expiryCutoffMs'
   | 'hasCompactEffects'

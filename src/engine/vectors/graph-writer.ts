@@ -30,7 +30,7 @@ export function* graphBlocks(id: string, graph: Graph): Generator<Uint8Array, vo
     for (const value of center.subarray(at, at + CENTER_PART_LENGTH)) out.float64(value);
     yield out.written;
   }
-  for (let node = 1; node <= lastNode; ) {
+  for (let node = 1; node <= lastNode;) {
     out.clear();
     out.uint8(PART_NODES);
     while (node <= lastNode && out.length + maxNodeBytes(graph, node) <= BLOCK_BYTES) {

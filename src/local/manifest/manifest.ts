@@ -65,8 +65,7 @@ export function loadManifests(paths: readonly string[]): Manifests {
 
 /** The content of a file, or the reason why it cannot be read. */
 export type ManifestFile =
-  | { readonly file: string; readonly bytes: Uint8Array }
-  | { readonly problem: string };
+  { readonly file: string; readonly bytes: Uint8Array } | { readonly problem: string };
 
 export function readManifestFiles(paths: readonly string[]): readonly ManifestFile[] {
   return paths.flatMap((path): readonly ManifestFile[] => {

@@ -56,7 +56,7 @@ async function readSlices(
 ): Promise<Uint8Array[]> {
   const slices: Uint8Array[] = [];
   let leftBytes = maxBytes;
-  for (let from = firstIndex; from <= lastIndex && leftBytes > 0; ) {
+  for (let from = firstIndex; from <= lastIndex && leftBytes > 0;) {
     await nextIteration();
     const end = Math.min(lastIndex + 1, from + SLICE_ENTRIES);
     const entries = await log.readRetained(from, end, Math.min(leftBytes, SLICE_BYTES));

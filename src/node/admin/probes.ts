@@ -53,8 +53,7 @@ export interface ProbeWorkerSpec {
 
 /** An HTTP request that the command thread answers. */
 export type ProbeRequest =
-  | { readonly ask: 'ready' | 'metrics' }
-  | { readonly ask: 'history'; readonly query: string };
+  { readonly ask: 'ready' | 'metrics' } | { readonly ask: 'history'; readonly query: string };
 
 /** A message from the probe worker to the command thread. */
 export type ProbeQuestion =

@@ -42,7 +42,7 @@ function shard(name: string, slots: readonly AssignedRange[], rest: Partial<Shar
 
 function randomDescriptor(random: Prng): ShardDescriptor {
   const slots: AssignedRange[] = [];
-  for (let at = random.below(4000); at < SLOT_COUNT && slots.length < 4; ) {
+  for (let at = random.below(4000); at < SLOT_COUNT && slots.length < 4;) {
     const last = Math.min(SLOT_COUNT - 1, at + random.below(4000));
     slots.push({ first: at, last, epoch: random.below(4) });
     at = last + 1 + random.below(4000);

@@ -181,7 +181,7 @@ test('segments are removed one at a time, oldest first, so a power cut at any st
   log.dropBefore(31);
   const { firstIndex } = log;
   const found = new Set<number>();
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     for (let seed = 0; seed < 20; seed++) {
       const after = disk.clone().powerCut(new Prng(seed));
       const { recovered } = open(after);

@@ -278,7 +278,7 @@ class Replay {
   /** Copies the batches of the tail to the same offsets in `file`, whose segment header is `header`. */
   readonly copyTail = (file: number, header: SegmentHeader): void => {
     const reader = new SegmentReader(this.#files, this.#segments[this.tail], WINDOW_BYTES);
-    for (let at = SEGMENT_HEADER_BYTES; at < this.end; ) {
+    for (let at = SEGMENT_HEADER_BYTES; at < this.end;) {
       const batch = reader.header(at);
       // Verify again, because the disk may return different data on the second read.
       if (batch === null || reader.firstBadRecord(at, batch) !== -1) {

@@ -110,7 +110,7 @@ test('a crash at any step of a restart finds the old log or the new one, never a
   const restart = { index: 40, term: 2 };
   log.persist(request(1, [entry(41, 2, 10)], { hardState, restart }));
   const outcomes = new Set<string>();
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     for (let seed = 0; seed < 10; seed++) {
       const random = new Prng(seed);
       const copy = disk.clone();

@@ -94,14 +94,7 @@ export interface SignalFrame extends Named {
 }
 
 export type MigrationFrame =
-  | Offer
-  | PieceFrame
-  | Prepare
-  | DecisionFrame
-  | Taken
-  | Digests
-  | Refused
-  | SignalFrame;
+  Offer | PieceFrame | Prepare | DecisionFrame | Taken | Digests | Refused | SignalFrame;
 
 const TYPES = [
   'offer',

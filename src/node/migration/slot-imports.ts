@@ -246,7 +246,7 @@ export class SlotImports {
     const isProposed = piece === progress.proposed + 1 && this.#host.proposePiece(payload) !== 0;
     if (isProposed) early.delete(++progress.proposed);
     else early.set(piece, payload.slice());
-    for (let next = early.get(progress.proposed + 1); next !== undefined; ) {
+    for (let next = early.get(progress.proposed + 1); next !== undefined;) {
       if (this.#host.proposePiece(next) === 0) return;
       early.delete(++progress.proposed);
       next = early.get(progress.proposed + 1);

@@ -478,7 +478,7 @@ test('frames are parsed correctly wherever the stream is split', () => {
     const stream = Buffer.concat(payloads.map((payload, index) => frame(index, payload)));
     const got: [number, Buffer][] = [];
     const reader = new FrameReader(40, (type, payload) => got.push([type, Buffer.from(payload)]));
-    for (let at = 0; at < stream.length; ) {
+    for (let at = 0; at < stream.length;) {
       const end = Math.min(stream.length, at + 1 + random.below(20));
       expect(reader.push(stream, at, end), `seed ${SEED}`).toBe(true);
       at = end;

@@ -200,7 +200,7 @@ for (const [kind, clientTls, takesTunnels] of [
     const address = `127.0.0.1:${socket.localPort}`;
     let sent = 'here>';
     for (let i = 0; sent.length < 2_000_000; i++) sent += `${i},`;
-    for (let at = 0; at < sent.length; ) {
+    for (let at = 0; at < sent.length;) {
       const end = at + 1 + random.below(random.below(4) === 0 ? 300_000 : 50);
       socket.write(sent.slice(at, end));
       at = end;
@@ -286,7 +286,7 @@ test('losing the peer link closes its proxied connections on both members', asyn
 });
 
 async function untilStable(measure: () => number): Promise<void> {
-  for (let last = -1; last !== measure(); ) {
+  for (let last = -1; last !== measure();) {
     last = measure();
     await new Promise((resolve) => setTimeout(resolve, 200));
   }

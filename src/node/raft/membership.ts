@@ -42,8 +42,7 @@ export type MembershipRefusal =
 
 /** The outcome of a proposed change: the index of its entry, or why there is none. */
 export type MembershipOutcome =
-  | { readonly index: number }
-  | { readonly refused: MembershipRefusal };
+  { readonly index: number } | { readonly refused: MembershipRefusal };
 
 /** `membership` after `change`, or null when it cannot be made. */
 export function changeMembership(

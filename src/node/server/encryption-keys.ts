@@ -67,7 +67,7 @@ export class EncryptionKeys {
         { keys },
         'the key file lacks keys that are in use: do not stop this member until it has re-encrypted its files',
       );
-    for (let failures = 0; ; ) {
+    for (let failures = 0; ;) {
       try {
         if (await this.#reencryptNext()) continue;
         if (this.#missing.length === 0) break;

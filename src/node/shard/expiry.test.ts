@@ -27,7 +27,7 @@ function start() {
     const counts: number[] = [];
     const endMs = time.nowMs + 10;
     expiry.tick(time.nowMs, effort);
-    for (let continues = true; continues; ) {
+    for (let continues = true; continues;) {
       const before = keyspace.size;
       continues = expiry.turn(true);
       counts.push(before - keyspace.size);

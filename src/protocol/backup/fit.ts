@@ -76,7 +76,7 @@ function shareOf({ groupBytes }: Manifest, slots: readonly SlotRange[]): number 
   if (contentBytes === 0) return 0;
   let bytes = 0;
   for (const [first, last] of slots) {
-    for (let slot = first; slot <= last; ) {
+    for (let slot = first; slot <= last;) {
       const group = Math.floor(slot / GROUP_SLOTS);
       const next = Math.min(last + 1, (group + 1) * GROUP_SLOTS);
       bytes += (groupBytes[group] * (next - slot)) / GROUP_SLOTS;

@@ -9,9 +9,7 @@ import { OPTION_GROUPS, OPTION_KEYS, optionRow } from './options.ts';
 import type { OptionKey, Options } from './options.ts';
 
 export type ParsedArguments =
-  | { readonly options: Options }
-  | { readonly help: true }
-  | { readonly errors: readonly string[] };
+  { readonly options: Options } | { readonly help: true } | { readonly errors: readonly string[] };
 
 /** Returns the name of `key` as an argument or parameter, without leading hyphens. */
 export function optionName(key: OptionKey): string {

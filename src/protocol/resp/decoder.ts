@@ -263,7 +263,7 @@ export class RequestDecoder {
     into.reset(source);
     if (!this.#readAhead(Math.min(most, MAX_READ_AHEAD))) return;
     const { words, length } = ahead;
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       const count = words[at + COUNT];
       if (count > 1) {
         if (withNames) into.push(words[at + RANGES], words[at + RANGES + 1]);

@@ -96,7 +96,7 @@ function writeDigits(out: Uint8Array, at: number, digits: number, places: number
     rest = quotient;
   }
   // Division is faster on small integers.
-  for (let small = rest | 0; small > 0 || count < least; ) {
+  for (let small = rest | 0; small > 0 || count < least;) {
     if (count === places && places > 0) reversed[count++] = DOT;
     const quotient = (small / 10) | 0;
     reversed[count++] = ZERO + small - quotient * 10;

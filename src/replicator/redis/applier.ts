@@ -90,7 +90,7 @@ export class Applier implements CommandSink {
   async #applyAll(signal: AbortSignal): Promise<void> {
     const { receiver } = this.#stream;
     let sentAtMs = -Infinity;
-    for (let offset = this.#decoder.offset; ; ) {
+    for (let offset = this.#decoder.offset; ;) {
       signal.throwIfAborted();
       const limit = receiver.expose();
       if (offset < limit) {

@@ -58,7 +58,7 @@ export class ReplicationLink {
     }
     if (!/^\$\d+$/.test(header))
       throw new Error('the source failed to send its RDB file; check its log');
-    for (let left = Number(header.slice(1)); left > 0; ) {
+    for (let left = Number(header.slice(1)); left > 0;) {
       const chunk = await this.read();
       this.#unread = chunk.subarray(left);
       yield chunk.subarray(0, left);
@@ -85,7 +85,7 @@ export class ReplicationLink {
   }
 
   async *#until(mark: Buffer): AsyncGenerator<Buffer> {
-    for (let held = Buffer.alloc(0); ; ) {
+    for (let held = Buffer.alloc(0); ;) {
       const bytes = Buffer.concat([held, await this.read()]);
       const end = bytes.indexOf(mark);
       if (end >= 0) {

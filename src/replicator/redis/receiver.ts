@@ -140,7 +140,7 @@ export class Receiver {
     };
     const copy = async (inner: AbortSignal): Promise<void> => {
       inner.addEventListener('abort', () => link.close());
-      for (let tail: Buffer = Buffer.alloc(0); ; ) {
+      for (let tail: Buffer = Buffer.alloc(0); ;) {
         const chunk = await link.read();
         await this.#append(this.commands, chunk, inner);
         // WAIT sends REPLCONF GETACK. The same word in a value only causes an additional acknowledgement.

@@ -221,7 +221,7 @@ function firstPosition({ receiver: { origin }, slots }: SourceStream): StreamPos
 }
 
 async function* readAll(log: SpoolLog): AsyncGenerator<Uint8Array> {
-  for (let offset = 0; offset < log.end; ) {
+  for (let offset = 0; offset < log.end;) {
     const chunk = await log.read(offset, log.end);
     offset += chunk.length;
     // The RDB parser expects `slice` to copy, which that of a Buffer does not.

@@ -197,7 +197,7 @@ async function readSegment(segment: Segment, from: number, to: number): Promise<
   const first = { offset: segment.start, filePosition: HEADER_BYTES };
   let { offset, filePosition } = cursor !== undefined && cursor.offset <= from ? cursor : first;
   const parts: Buffer[] = [];
-  for (let previous = -1; parts.length === 0 && offset > previous; ) {
+  for (let previous = -1; parts.length === 0 && offset > previous;) {
     previous = offset;
     let block = await readRange(
       path,

@@ -56,7 +56,7 @@ export class StreamDecoder {
   /** The first writes of a promoted shard can be in the same entry as its promotion. */
   #decodeUnits(bytes: Uint8Array, start: number, end: number): void {
     const effect = this.#effect;
-    for (effect.open(bytes, start, end); effect.next(); ) {
+    for (effect.open(bytes, start, end); effect.next();) {
       if (isStateOp(effect.op)) this.#observe(readStateChange(effect));
       else if (this.#awaited === null) this.#router.route(effect, this.shard.tracker.slots);
     }

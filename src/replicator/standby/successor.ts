@@ -114,7 +114,7 @@ function lastChangeIn({ header, entries }: Range): LastChange | null {
   let index = header.after.index;
   let last: LastChange | null = null;
   const effects = (bytes: Uint8Array, start: number, end: number): void => {
-    for (effect.open(bytes, start, end); effect.next(); ) {
+    for (effect.open(bytes, start, end); effect.next();) {
       const change = readStateChange(effect);
       if (change === null) continue;
       last = {
@@ -124,7 +124,7 @@ function lastChangeIn({ header, entries }: Range): LastChange | null {
     }
   };
   const tracker = new ShardTracker({ sink: { effects, skipped: () => undefined } });
-  for (const frame = new FrameCursor(entries); frame.next(); ) {
+  for (const frame = new FrameCursor(entries); frame.next();) {
     if (frame.kind !== KIND_EFFECTS) continue;
     if ((effectsFlags(frame.payload) & FIRST_PART) !== 0) index = frame.index - 1;
     tracker.index = frame.index - 1;

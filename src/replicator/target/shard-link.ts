@@ -101,7 +101,7 @@ export class ShardLink {
   async waitForHigherLimit(message: string): Promise<void> {
     this.limitError.set(new NodeClientError('TooLarge', message));
     const retryAtMs = performance.now() + SAME_LIMIT_RETRY_MS;
-    for (let lowest = this.#maxUnitBytes; performance.now() < retryAtMs; ) {
+    for (let lowest = this.#maxUnitBytes; performance.now() < retryAtMs;) {
       const { maxUnitBytes } = await this.read();
       if (maxUnitBytes >= lowest + LIMIT_STEP_BYTES) return;
       lowest = Math.min(lowest, maxUnitBytes);

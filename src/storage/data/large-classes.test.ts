@@ -22,7 +22,7 @@ test.for([FIRST_NEGATIVE_CHUNK - 1, MAX_CHUNKS - 1])(
   'blocks of 4 to 16 MiB fill at least 16 MiB of chunk %i without overlapping',
   (chunk) => {
     const arena = largeArena(chunk);
-    for (let length = 4 * MIB + 1; length <= 16 * MIB; ) {
+    for (let length = 4 * MIB + 1; length <= 16 * MIB;) {
       const blocks = [arena.alloc(length)];
       const capacity = arena.capacity(blocks[0]);
       expect(capacity).toBeLessThanOrEqual(length * (1 + 1 / 32));

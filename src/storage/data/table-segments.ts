@@ -164,7 +164,7 @@ export class TableSegments {
   /** Frees the segments and the directory, not the entries. */
   freeAll(root: number): void {
     const positions = this.directorySize(root);
-    for (let position = 0; position < positions; ) {
+    for (let position = 0; position < positions;) {
       const segment = this.at(root, position);
       if (segment === 0) break;
       position += this.span(root, segment);
@@ -212,7 +212,7 @@ export class TableSegments {
   memoryBytes(root: number): number {
     const positions = this.directorySize(root);
     let sum = positions > 1 ? this.#arena.capacity(this.#word(root, DIRECTORY)) : 0;
-    for (let position = 0; position < positions; ) {
+    for (let position = 0; position < positions;) {
       const segment = this.at(root, position);
       if (segment === 0) break;
       sum += this.#arena.capacity(segment);

@@ -207,7 +207,7 @@ test('thousands of entries with equal hashes remain accessible, and the director
     expect(entries.every((entry, i) => find(i) === entry)).toBe(true);
     expect(table.memoryBytes(root)).toBeLessThan(4500 * 64);
     let visited = 0;
-    for (let cursor = -1; cursor !== 0; ) {
+    for (let cursor = -1; cursor !== 0;) {
       cursor = table.scan(root, Math.max(cursor, 0), 10, () => visited++);
     }
     expect(visited).toBe(4500);
@@ -285,7 +285,7 @@ test('compaction releases memory and reports each moved entry', () => {
     invariant(checked.key(next) === checked.key(old), 'the old and the new block are equal');
   };
   for (let pass = 0; pass < 5; pass++) {
-    for (let cursor = table.compactSlice(root, 0, 1000, moved); cursor !== 0; ) {
+    for (let cursor = table.compactSlice(root, 0, 1000, moved); cursor !== 0;) {
       cursor = table.compactSlice(root, cursor, 1000, moved);
     }
   }

@@ -396,13 +396,13 @@ export class Table {
    */
   freeSlice(root: number, most: number): number {
     let freed = 0;
-    for (let from = 0; freed < most && this.size(root) > 0; ) {
+    for (let from = 0; freed < most && this.size(root) > 0;) {
       const segment = this.#segments.find(root, from | 0);
       const words = this.#words[segment >>> CHUNK_SHIFT];
       const at = (segment & UNIT_MASK) << WORD_SHIFT;
       const slots = this.#segments.slots(segment);
       const before = words[at];
-      for (let slot = 1; slot < slots && freed < most; ) {
+      for (let slot = 1; slot < slots && freed < most;) {
         const entry = words[at + (slot << 1) + 1];
         if (entry === 0) {
           slot++;
@@ -457,7 +457,7 @@ export class Table {
     if (this.size(root) === 0) return 0;
     if (cursor === 0) this.#segments.compactDirectory(root);
     let from = cursor;
-    for (let left = most; left > 0; ) {
+    for (let left = most; left > 0;) {
       this.#segments.compactSegment(root, from | 0);
       const segment = this.#segments.find(root, from | 0);
       left -= this.#words[segment >>> CHUNK_SHIFT][(segment & UNIT_MASK) << WORD_SHIFT] + 1;
@@ -472,7 +472,7 @@ export class Table {
   /** Returns the length of the longest probe sequence, which is short unless the hashes were chosen to collide. */
   longestProbe(root: number): number {
     let longest = 0;
-    for (let position = 0; position < this.#segments.directorySize(root); ) {
+    for (let position = 0; position < this.#segments.directorySize(root);) {
       const segment = this.#segments.at(root, position);
       if (segment === 0) break;
       const words = this.#words[segment >>> CHUNK_SHIFT];

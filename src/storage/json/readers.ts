@@ -50,7 +50,7 @@ export function readElements(text: Uint8Array): Iterable<Uint8Array> | null {
 }
 
 function* elementsOf(text: Uint8Array): Generator<Uint8Array> {
-  for (let at = 1; at < text.length - 1; ) {
+  for (let at = 1; at < text.length - 1;) {
     const end = valueEnd(text, at, text.length);
     yield text.subarray(at, end);
     at = end + 1;

@@ -49,7 +49,7 @@ test('a scan with a foreign or invalid cursor returns no key twice', () => {
     const visit = (bytes: Uint8Array, start: number, end: number): void => {
       seen.push(latin1(bytes, start, end));
     };
-    for (let next = keyspace.scan(3, cursor, 1, visit); next !== 0; ) {
+    for (let next = keyspace.scan(3, cursor, 1, visit); next !== 0;) {
       next = keyspace.scan(3, next, 1, visit);
     }
     expect(seen.length).toBe(cursor < 2 ** 47 ? 3 : 0);

@@ -326,7 +326,7 @@ export class Keyspace extends KeyspaceCore {
   /** Returns a copy of a random unexpired key of a database, or null if none is found. */
   randomKey(physicalDb: number): Uint8Array | null {
     // If expired keys are not deleted, give up after as many attempts as Redis does.
-    for (let attempts = 100; attempts > 0; ) {
+    for (let attempts = 100; attempts > 0;) {
       const record = this.#keyScan.random(physicalDb, this.random);
       if (record === 0) return null;
       if (!this.#isExpired(record)) return this.#keyScan.clientNameOf(record);

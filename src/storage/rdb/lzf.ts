@@ -55,7 +55,7 @@ export function decompressStart(
   out: Uint8Array,
 ): void {
   let to = 0;
-  for (let at = start; at < end && to < out.length; ) {
+  for (let at = start; at < end && to < out.length;) {
     const control = from[at++];
     if (control < 0x20) {
       for (let left = control + 1; left > 0 && to < out.length; left--) out[to++] = from[at++];

@@ -104,7 +104,7 @@ test('the result does not depend on how the input is split', () => {
   const file = fileOf(driver.keyspace);
   for (const most of [1, 13, 5000, 200_000]) {
     const reader = new SnapshotReader(new Driver('replica').keyspace);
-    for (let at = 0; at < file.length; ) {
+    for (let at = 0; at < file.length;) {
       const count = 1 + random.below(most);
       reader.push(file.slice(at, at + count));
       at += count;

@@ -73,7 +73,7 @@ export class SnapshotReader {
   push(bytes: Uint8Array): void {
     if (this.#error !== null) throw this.#error;
     try {
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         if (this.#isComplete)
           throw new SnapshotCorruptError(this.#offset, 'unexpected data after the trailer');
         const to = this.#blocks.take(bytes, at);

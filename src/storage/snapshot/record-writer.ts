@@ -242,7 +242,7 @@ export class RecordWriter implements ScanVisitor, ElementVisitor {
   /** Writes the bytes of long byte strings as pieces, which must precede their op. */
   pieces(view: DataView, start: number, end: number): void {
     const out = this.#out;
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const to = Math.min(at + PIECE_BYTES, end);
       out.reserve(1 + 8 + to - at);
       out.uint8(OP_PIECE << OP_SHIFT);

@@ -75,7 +75,7 @@ export async function eventually(
   attempt: () => string | Promise<string>,
 ): Promise<void> {
   const deadlineMs = performance.now() + PATIENCE_MS;
-  for (let reportMs = performance.now() + REPORT_MS; ; ) {
+  for (let reportMs = performance.now() + REPORT_MS; ;) {
     const reason = await Promise.try(attempt).catch(String);
     if (reason === '') return;
     if (performance.now() > deadlineMs) {

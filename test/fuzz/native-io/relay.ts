@@ -33,7 +33,7 @@ async function pump(from: Socket, to: Socket, options: RelayOptions): Promise<vo
   const { random } = options;
   try {
     for await (const chunk of from.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-      for (let at = 0; at < chunk.length; ) {
+      for (let at = 0; at < chunk.length;) {
         const piece = chunk.subarray(at, at + 1 + random.below(2 ** (4 + random.below(14))));
         at += piece.length;
         if (random.chance(0.0005)) {

@@ -25,7 +25,7 @@ function decode(
   const decoder = new RequestDecoder(LIMITS);
   decoder.setLimits(LIMITS, isAuthenticated);
   const found: unknown[] = [];
-  for (let at = 0; at < stream.length; ) {
+  for (let at = 0; at < stream.length;) {
     const piece = stream.slice(at, at + pieceLength());
     at += piece.length;
     decoder.feed(piece, 0, piece.length);

@@ -20,7 +20,7 @@ const HEADER_BYTES = 12;
 
 function payloadsOf(file: Uint8Array): Uint8Array[] {
   const payloads: Uint8Array[] = [];
-  for (let at = HEADER_BYTES; at < file.length; ) {
+  for (let at = HEADER_BYTES; at < file.length;) {
     const end = at + HEADER_BYTES + viewOf(file).getUint32(at, true);
     payloads.push(file.slice(at + HEADER_BYTES, end));
     at = end;

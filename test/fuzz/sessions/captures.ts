@@ -104,7 +104,7 @@ function remember(store: Store, record: number, isNew: boolean): void {
 function eventKeysIn({ effects }: Store, start: number): Set<string> {
   const keys = new Set<string>();
   const effect = new EffectReader();
-  for (effect.open(effects.bytes, start, effects.length); effect.next(); ) {
+  for (effect.open(effects.bytes, start, effects.length); effect.next();) {
     const { op, bytes } = effect;
     const isEvent = op === EFFECT.streamAdd || op === EFFECT.listPush;
     if (!isEvent || !latin1(bytes, effect.keyStart, effect.keyEnd).includes(':all:')) continue;

@@ -31,7 +31,7 @@ export class World {
 
   /** Runs events until true time reaches `untilMs`. */
   runUntil(untilMs: number): void {
-    for (let head = this.#events[0]; head !== undefined && head.atMs <= untilMs; ) {
+    for (let head = this.#events[0]; head !== undefined && head.atMs <= untilMs;) {
       this.#pop();
       this.nowMs = Math.max(this.nowMs, head.atMs);
       this.events++;

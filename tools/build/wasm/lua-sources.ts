@@ -62,7 +62,7 @@ function pick(wanted: Sums, found: ReadonlyMap<string, Uint8Array>): Map<string,
 function unpack(archive: Uint8Array): Map<string, Uint8Array> {
   const tar = gunzipSync(archive);
   const files = new Map<string, Uint8Array>();
-  for (let at = 0; at + BLOCK_BYTES <= tar.length && tar[at] !== 0; ) {
+  for (let at = 0; at + BLOCK_BYTES <= tar.length && tar[at] !== 0;) {
     const path = tar.toString('latin1', at, at + 100).replace(/\0.*$/s, '');
     const length = Number.parseInt(tar.toString('latin1', at + 124, at + 136), 8);
     at += BLOCK_BYTES;

@@ -94,7 +94,7 @@ export function loadRdb(
     return keyspace.load();
   };
   const reader = new RdbReader({ open, databases, shifts, nowMs: keyspace.nowMs });
-  for (let at = 0; at < file.length; ) {
+  for (let at = 0; at < file.length;) {
     const to = at + pieceBytes();
     reader.push(file.slice(at, to));
     at = to;

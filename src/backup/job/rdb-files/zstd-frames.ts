@@ -36,7 +36,7 @@ async function* frame(input: ChunkReader, descriptor: number): AsyncGenerator<Ui
   const contentSizeBytes = [1 - windowBytes, 2, 4, 8][descriptor >>> 6];
   const checksumBytes = (descriptor & 4) === 0 ? 0 : 4;
   yield* input.take(5 + windowBytes + dictionaryBytes + contentSizeBytes);
-  for (let isLast = false; !isLast; ) {
+  for (let isLast = false; !isLast;) {
     const bytes = await input.peek(BLOCK_HEADER_BYTES);
     if (bytes.length < BLOCK_HEADER_BYTES) return;
     const header = bytes.readUIntLE(0, BLOCK_HEADER_BYTES);

@@ -13,7 +13,7 @@ export async function* noise(seed: number, sizeBytes: number): AsyncIterable<Uin
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) | 0;
     buffer[i] = state >>> 24;
   }
-  for (let at = 0; at < sizeBytes; ) {
+  for (let at = 0; at < sizeBytes;) {
     const chunk = buffer.subarray(0, sizeBytes - at);
     for (let i = 0; i + 4 <= chunk.length; i += STAMP_EVERY) chunk.writeUInt32LE(at + i, i);
     yield chunk;

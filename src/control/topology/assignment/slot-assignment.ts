@@ -73,7 +73,7 @@ export function divide(
   const next = bytes === null ? byCount : withoutDeadlock(shards, owner, byCount, bytes);
   const slots = new Map<string, SlotRange[]>();
   for (const { name, leaving } of shards) if (!leaving) slots.set(name, []);
-  for (let first = 0; first < SLOT_COUNT; ) {
+  for (let first = 0; first < SLOT_COUNT;) {
     let end = first + 1;
     while (end < SLOT_COUNT && next[end] === next[first]) end++;
     if (next[first] !== NO_OWNER) slots.get(shards[next[first]].name)?.push([first, end - 1]);

@@ -179,7 +179,7 @@ function sumOf(a: Int64, b: Int64): Int64 {
 
 /** Returns true if these BITFIELD arguments contain no write operation. */
 export function onlyReads(args: Arguments): boolean {
-  for (let i = 2; i < args.count; ) {
+  for (let i = 2; i < args.count;) {
     if (actionAt(args, i) === 'GET') i += 3;
     else if (i + 1 < args.count && args.equalsIgnoreCase(i, 'OVERFLOW')) i += 2;
     else return false;

@@ -60,7 +60,7 @@ function addToModel(layers: ModelLayer[], item: string): boolean {
 
 function chunksOf(engine: Engine, key: string): [iterator: string, chunk: string][] {
   const chunks: [string, string][] = [];
-  for (let iterator = '0'; ; ) {
+  for (let iterator = '0'; ;) {
     const reply = engine.call('BF.SCANDUMP', key, iterator);
     iterator = reply.split('\r\n', 2)[1].slice(1);
     if (iterator === '0') return chunks;
@@ -155,7 +155,7 @@ describe.each([
     const { keyspace } = engine;
     const out = new ByteWriter();
     const copy = keyspace.copySlots(0, 16_383, out);
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       keyspace.effects.clear();
       isDone = copy.step(500);
       change(engine);

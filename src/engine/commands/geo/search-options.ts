@@ -53,7 +53,7 @@ export class SearchOptions {
     this.#reset(form);
     const from = this.#readCenter(context, form, keyExists);
     if (from < 0) return false;
-    for (let i = from; i < context.args.count; ) {
+    for (let i = from; i < context.args.count;) {
       const next = this.#readOption(context, form, i, keyExists);
       if (next < 0) return false;
       i = next;

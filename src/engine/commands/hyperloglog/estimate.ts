@@ -23,7 +23,7 @@ function sigma(share: number): number {
   let x = share;
   let y = 1;
   let sum = x;
-  for (let before = -1; before !== sum; ) {
+  for (let before = -1; before !== sum;) {
     x *= x;
     before = sum;
     sum += x * y;
@@ -37,7 +37,7 @@ function tau(share: number): number {
   let x = share;
   let y = 1;
   let sum = 1 - x;
-  for (let before = -1; before !== sum; ) {
+  for (let before = -1; before !== sum;) {
     x = Math.sqrt(x);
     before = sum;
     y *= 0.5;

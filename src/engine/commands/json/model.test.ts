@@ -184,7 +184,7 @@ describe.each(seeds(3))('seed %i', (seed) => {
       const out = new ByteWriter();
       const copy = run.keyspace.copySlots(0, SLOT_COUNT - 1, out);
       expect(copy.formatLevel).toBe(0);
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         isDone = copy.step(500);
         effects.clear();
         run.change();

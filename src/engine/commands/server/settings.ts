@@ -20,13 +20,7 @@ import {
 const OUTPUT_BUFFERS = 'client-output-buffer-limit';
 
 type Kind =
-  | 'text'
-  | 'bytes'
-  | 'switch'
-  | 'number'
-  | 'events'
-  | 'output-buffers'
-  | readonly string[];
+  'text' | 'bytes' | 'switch' | 'number' | 'events' | 'output-buffers' | readonly string[];
 
 const PERCENTILES = 'latency-tracking-info-percentiles';
 

@@ -170,7 +170,7 @@ export function replyRange(context: CommandContext, by: RangeBy, direction: Rang
   beginMembers(context, count, withScores);
   if (count === 0) return;
   sortedSets.seek(query.rank);
-  for (let left = count; ; ) {
+  for (let left = count; ;) {
     if ((count - left) % MEMBERS_AHEAD === 0) {
       sortedSets.prefetch(Math.min(left, MEMBERS_AHEAD), reverse);
     }

@@ -108,7 +108,7 @@ export class Deletion {
   #findError({ args }: CommandContext, from: number): string | null {
     this.#policy = null;
     this.#idsAt = 0;
-    for (let at = from; at < args.count; ) {
+    for (let at = from; at < args.count;) {
       if (at + 1 < args.count && args.equalsIgnoreCase(at, 'IDS')) {
         this.idCount = args.clampedInteger(at + 1) ?? 0;
         this.#idsAt = at + 2;

@@ -46,7 +46,7 @@ export class ReadOptions {
     this.maxEntries = Number.MAX_SAFE_INTEGER;
     this.timeoutMs = -1;
     this.keysAt = 0;
-    for (let at = 1; this.keysAt === 0; ) {
+    for (let at = 1; this.keysAt === 0;) {
       if (at >= args.count) {
         reply.error(ERRORS.syntax);
         return false;

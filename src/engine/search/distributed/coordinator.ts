@@ -61,7 +61,7 @@ export class Coordinator {
         if (!(error instanceof CatalogMismatchError)) throw error;
         this.hasSeenMismatch = true;
       }
-      for (const endMs = clock.monotonicMs() + RETRY_MS; clock.monotonicMs() < endMs; ) yield WAIT;
+      for (const endMs = clock.monotonicMs() + RETRY_MS; clock.monotonicMs() < endMs;) yield WAIT;
     }
   }
 

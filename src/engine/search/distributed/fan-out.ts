@@ -37,7 +37,7 @@ export class FanOut {
     const { clock } = this.#host;
     const giveUpMs = allowsMissingShards ? clock.monotonicMs() + PARTIAL_AFTER_MS : Infinity;
     try {
-      for (let retryMs = -Infinity; this.#uncovered.length > 0; ) {
+      for (let retryMs = -Infinity; this.#uncovered.length > 0;) {
         const nowMs = clock.monotonicMs();
         if (nowMs >= giveUpMs && this.#open.size === 0) break;
         if (nowMs >= retryMs && nowMs < giveUpMs) {

@@ -75,7 +75,7 @@ export class ReadGuard {
     let steps: Steps<Result | typeof INTERRUPTED> | null = null;
     let owned = host.ownedSlots;
     try {
-      for (let count = 0; isValid(); ) {
+      for (let count = 0; isValid();) {
         if (owned !== host.ownedSlots && difference(slots, host.ownedSlots).length > 0) break;
         owned = host.ownedSlots;
         if (work.writes !== true && !this.#limiter.admits(job, count)) {

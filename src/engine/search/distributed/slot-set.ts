@@ -7,7 +7,7 @@ export const ALL_SLOTS: SlotSet = [[0, SLOT_COUNT - 1]];
 
 export function intersection(one: SlotSet, other: SlotSet): SlotSet {
   const common: [number, number][] = [];
-  for (let i = 0, k = 0; i < one.length && k < other.length; ) {
+  for (let i = 0, k = 0; i < one.length && k < other.length;) {
     const first = Math.max(one[i][0], other[k][0]);
     const last = Math.min(one[i][1], other[k][1]);
     if (first <= last) common.push([first, last]);

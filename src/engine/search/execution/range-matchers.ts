@@ -127,7 +127,7 @@ function* gather<Value extends TermValue>(
 ): Steps<void> {
   const { dictionary } = range;
   const { terms } = context.contents.termIndex;
-  for (let start = range.startRank(), end = range.endRank(); end > start; ) {
+  for (let start = range.startRank(), end = range.endRank(); end > start;) {
     const { version } = dictionary;
     const term = dictionary.at(--end);
     const value = range.read(term);

@@ -41,7 +41,7 @@ export class TermLookup {
   /** Reads the posting list from its end, as index/term-index.ts requires. */
   *gather(candidates: DocSet): Steps<void> {
     const { contents, budget } = this.#context;
-    for (let left = this.count; left > 0; ) {
+    for (let left = this.count; left > 0;) {
       candidates.add(contents.termIndex.terms.docAt(this.#term, --left));
       if (!budget.spend(0.15)) continue;
       yield;

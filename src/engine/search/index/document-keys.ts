@@ -40,7 +40,7 @@ export class DocumentKeys {
 
   /** Yields stored names in small and possibly empty batches, and starts again after SWAPDB. */
   *batches(slots: Uint8Array | null): KeyBatches {
-    for (let physicalDb = -1; physicalDb !== this.#source.physicalDb; ) {
+    for (let physicalDb = -1; physicalDb !== this.#source.physicalDb;) {
       physicalDb = this.#source.physicalDb;
       const batch: Uint8Array[] = [];
       for (const candidate of this.#scan(physicalDb, slots)) {

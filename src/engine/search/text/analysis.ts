@@ -86,7 +86,7 @@ export function matchesWildcards(term: string, pattern: string): boolean {
   let afterStar = -1;
   let starEnd = 0;
   let at = 0;
-  for (let i = 0; i < term.length; ) {
+  for (let i = 0; i < term.length;) {
     const width = pattern[at] === '\\' ? 2 : 1;
     if (pattern[at] === '*') {
       afterStar = ++at;

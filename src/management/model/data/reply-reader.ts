@@ -77,7 +77,7 @@ export class ReplyReader {
 
   *#bulk(length: number): Parsing<Reply> {
     const bytes = new Uint8Array(Math.min(length, this.#left.stringBytes));
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const part = yield* this.#take(bytes.length - at);
       bytes.set(part, at);
       at += part.length;
@@ -91,7 +91,7 @@ export class ReplyReader {
 
   *#line(): Parsing<string> {
     let line = '';
-    for (let end = 0; end === 0; ) {
+    for (let end = 0; end === 0;) {
       yield* this.#fill();
       end = this.#chunk.indexOf(LINE_FEED) + 1;
       const part = yield* this.#take(end || Infinity);
@@ -101,7 +101,7 @@ export class ReplyReader {
   }
 
   *#skip(count: number): Parsing<void> {
-    for (let left = count; left > 0; ) left -= (yield* this.#take(left)).length;
+    for (let left = count; left > 0;) left -= (yield* this.#take(left)).length;
   }
 
   /** Consumes at least one byte. */

@@ -75,7 +75,7 @@ test(`idle files stay readable and end up under the last key (SEED=${SEED})`, as
     opened.keys.rotate([key]);
     const done = new AbortController();
     const disturb = async (): Promise<void> => {
-      for (let changes = random.below(3); !done.signal.aborted; ) {
+      for (let changes = random.below(3); !done.signal.aborted;) {
         await checkReads(opened, 1 + random.below(ENTRIES));
         if (random.chance(0.1) && changes-- > 0) {
           key = KEYS[random.below(KEYS.length)];

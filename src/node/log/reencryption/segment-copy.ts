@@ -57,13 +57,13 @@ async function copyBatches(
   let buffer = files.allocate(SLICE_BYTES);
   let end = SEGMENT_HEADER_BYTES;
   let syncedEnd = end;
-  for (let at = end, nextBatchBytes = 0; at < header.sizeBytes && isWanted(); ) {
+  for (let at = end, nextBatchBytes = 0; at < header.sizeBytes && isWanted();) {
     const start = at;
     const length = Math.max(nextBatchBytes, Math.min(SLICE_BYTES, header.sizeBytes - start));
     if (buffer.length < length) buffer = files.allocate(length);
     if ((await files.readAsync(source.file, buffer, length, start)) < length)
       throw new LogCorruptionError(path, start, 'the file has shrunk');
-    for (const view = viewOf(buffer); at < start + length; ) {
+    for (const view = viewOf(buffer); at < start + length;) {
       const from = at - start;
       const batch = decodeBatchHeader(buffer, view, from, header);
       nextBatchBytes = alignUp(batch?.length ?? 1, BATCH_ALIGNMENT);

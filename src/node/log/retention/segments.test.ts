@@ -54,7 +54,7 @@ async function filled(): Promise<{ disk: SimulatedDisk; log: Log }> {
 /** Reads the feed from its start, and returns the term of each entry. */
 async function termsOf(log: Log): Promise<number[]> {
   const terms: number[] = [];
-  for (let from = log.firstRetainedIndex; from <= log.lastIndex; ) {
+  for (let from = log.firstRetainedIndex; from <= log.lastIndex;) {
     const entries = await log.readRetained(from, Infinity, 1 << 20);
     expect(entries.length).toBeGreaterThan(0);
     for (const { index, term, payload } of entries) {

@@ -176,7 +176,7 @@ export class SnapshotDirectory implements SnapshotFiles, EncryptedFiles {
     const count = Math.max(0, end - offset);
     if (this.#bytes.length < count) this.#bytes = new Uint8Array(count);
     const bytes = this.#bytes.subarray(0, count);
-    for (let at = offset; at < end; ) {
+    for (let at = offset; at < end;) {
       const number = Math.floor(at / FRAME_CONTENT_BYTES);
       const loaded = this.#ahead.frame(reading.path, number);
       const content = loadFrame(this.#options.files, reading, number, loaded);

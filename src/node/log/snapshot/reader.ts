@@ -109,7 +109,7 @@ export async function* readInSlices(
   const file = files.openUncached(path);
   const buffer = buffers.take();
   try {
-    for (let at = offset; at < end; ) {
+    for (let at = offset; at < end;) {
       const first = Math.floor(at / FRAME_CONTENT_BYTES);
       const last = Math.min(first + BUFFER_FRAMES, Math.ceil(end / FRAME_CONTENT_BYTES));
       const count = await files.readAsync(

@@ -123,7 +123,7 @@ export class FrameSink implements SnapshotSink {
     invariant(this.#state !== 'publishing', 'a snapshot must not be written to after publish');
     if (this.#state === 'abandoned' || this.#error !== null) return;
     this.#contentBytes += bytes.length;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       if (this.#filled % FRAME_BYTES === 0) this.#filled += FRAME_CHECK_BYTES;
       const count = Math.min(bytes.length - at, FRAME_BYTES - (this.#filled % FRAME_BYTES));
       this.#run.set(bytes.subarray(at, at + count), this.#filled);

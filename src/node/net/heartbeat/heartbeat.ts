@@ -64,8 +64,7 @@ export type HeartbeatCommand = HeartbeatMembers | 'leads';
 
 /** A message from the heartbeat thread to the command thread. */
 export type WorkerEvent =
-  | { readonly what: 'failed'; readonly reason: string; readonly code: string }
-  | HeartbeatEvent;
+  { readonly what: 'failed'; readonly reason: string; readonly code: string } | HeartbeatEvent;
 
 /** An event of the heartbeat thread, for logging. */
 export type HeartbeatEvent =

@@ -111,7 +111,7 @@ export class Tunnel implements ChannelHost, StreamHandler {
   data(bytes: Uint8Array, start: number, end: number): void {
     const header = this.#header;
     this.#silentTicks = 0;
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       if (this.#missingBytes > 0) {
         const count = Math.min(end - at, this.#missingBytes);
         this.#missingBytes -= count;

@@ -66,7 +66,7 @@ export class Solo {
 
   /** Lets time pass, with a tick every 5 ms. */
   pass(durationMs: number): void {
-    for (const endMs = this.nowMs + durationMs; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + durationMs; this.nowMs < endMs;) {
       this.nowMs = Math.min(endMs, this.nowMs + 5);
       this.raft.tick(this.nowMs);
       this.#act();

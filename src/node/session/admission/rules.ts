@@ -17,12 +17,7 @@ export type Origin = 'client' | 'script' | 'replication';
 
 /** The reason why a well-formed command cannot run on this member. */
 export type Fault =
-  | 'reservedKey'
-  | 'olderMembers'
-  | 'longKey'
-  | 'repeatedKey'
-  | 'longArgument'
-  | 'longCommand';
+  'reservedKey' | 'olderMembers' | 'longKey' | 'repeatedKey' | 'longArgument' | 'longCommand';
 
 export type RulesHost = Pick<ShardState, 'clusterMode' | 'formatLevel' | 'limits'>;
 

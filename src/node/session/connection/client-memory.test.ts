@@ -246,7 +246,7 @@ test(`a request above the budget gets an error, and later ones run (SEED=${SEED}
     ]),
   );
   for (let round = 0; round < 50; round++) {
-    for (let at = 0; at < input.length; )
+    for (let at = 0; at < input.length;)
       client.raw(input.subarray(at, (at += 1 + random.below(2 ** random.below(13)))));
     expect(client.connection.take().replaceAll(/\+\w+\r\n/g, '')).toMatch(
       /^-.*bulk length.*\r\n-.*request exceeds.*\r\n-.*transaction exceeds.*\r\n-EXECABORT.*\r\n:0\r\n$/,
@@ -387,7 +387,7 @@ test(`a transaction waits for free memory only once (SEED=${SEED})`, () => {
     clientMemory.freeBytes = 0;
     let waits = 0;
     let replies = '';
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const end = at + 1 + random.below(64 * KIB);
       client.raw(bytes.subarray(at, end));
       at = end;

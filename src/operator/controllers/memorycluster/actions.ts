@@ -67,9 +67,7 @@ export interface RetireRecordedShard extends RetireShard {
 
 /** The actions that are requests to a member. */
 export type MemberRequest =
-  | ShardAction
-  | RetireRecordedShard
-  | (PutPeers & { readonly hash: string });
+  ShardAction | RetireRecordedShard | (PutPeers & { readonly hash: string });
 
 export type Action =
   | MemberRequest

@@ -56,7 +56,7 @@ export interface PagePart {
 
 /** Splits the `length` bytes from `offset`, which must lie within the extent. */
 export function* partsOf(extent: Extent, offset: number, length: number): Generator<PagePart> {
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const inLayer = offset + at - extent.start;
     const from = inLayer % PAGE_BYTES;
     const to = Math.min(PAGE_BYTES, from + length - at);

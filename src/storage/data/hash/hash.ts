@@ -135,7 +135,7 @@ export class Hash {
       return this.#table.scan(this.#open, cursor, count, this.#visitEntry);
     }
     const end = this.#packed.end(this.#open);
-    for (let pair = this.#packed.first(this.#open); pair < end; ) {
+    for (let pair = this.#packed.first(this.#open); pair < end;) {
       this.#selectPair(pair);
       visit();
       pair = this.#packed.after(this.#open, pair);
@@ -397,7 +397,7 @@ export class Hash {
     const next = this.#createTable();
     const bytes = this.#arena.bytes[root >>> CHUNK_SHIFT];
     try {
-      for (let pair = packed.first(root); pair < packed.end(root); ) {
+      for (let pair = packed.first(root); pair < packed.end(root);) {
         const start = packed.fieldStart(pair);
         const middle = start + bytes[pair];
         const entry = table.createEntry(bytes, start, middle, bytes[pair + 1]);

@@ -53,7 +53,7 @@ export class Packed {
     const length = end - start;
     const tail = tailOf(view, start, length);
     const stop = this.end(root);
-    for (let pair = this.first(root); pair < stop; ) {
+    for (let pair = this.first(root); pair < stop;) {
       const lengths = heldView.getUint16(pair, true);
       const step = (PAIR_HEADER + (lengths & 0xff) + (lengths >>> 8)) | 0;
       if ((lengths & 0xff) !== length) {

@@ -100,7 +100,7 @@ test('a copy and a scan have all members, and a set can be freed in slices', () 
     while (root !== 0) root = set.freeSlice(root, 100);
     expect(members(set, copy).length).toBe(size);
     let visited = 0;
-    for (let cursor = -1; cursor !== 0; ) {
+    for (let cursor = -1; cursor !== 0;) {
       cursor = set.scan(Math.max(cursor, 0), 10, () => visited++);
     }
     expect(visited).toBe(size);

@@ -177,7 +177,7 @@ export class ListChain {
 
   /** Merges a node with its neighbors while they are small. Returns the node that now holds its elements. */
   mergeWithNeighbors(node: number): number {
-    for (let at = node; ; ) {
+    for (let at = node; ;) {
       const joined = this.joinNext(this.joinPrevious(at));
       if (joined === at) return at;
       at = joined;

@@ -168,7 +168,7 @@ function checkBlock(arena: Arena, blocks: ListBlocks, block: number): void {
 }
 
 function freeAll(list: List, root: number, slice: number): void {
-  for (let rest = root; rest !== 0; ) rest = list.freeSlice(rest, slice);
+  for (let rest = root; rest !== 0;) rest = list.freeSlice(rest, slice);
 }
 
 /** Allocates all memory except the free blocks of partly used slabs, and returns the blocks. */

@@ -243,7 +243,7 @@ export class List {
     }
     let removed = 0;
     let last = 0;
-    for (let block = blocks.word(root, fromTail ? 3 : 2); block !== 0 && removed < maxCount; ) {
+    for (let block = blocks.word(root, fromTail ? 3 : 2); block !== 0 && removed < maxCount;) {
       const next = blocks.word(block, fromTail ? 0 : 1);
       const here = this.#removal.run(block, bytes, start, end, maxCount - removed, fromTail);
       removed += here;
@@ -372,7 +372,7 @@ export class List {
     this.#findBlock(this.#chain.root, cursor);
     let index = this.#firstIndex;
     let node = this.#block;
-    for (let left = maxElements; node !== 0 && left > 0; ) {
+    for (let left = maxElements; node !== 0 && left > 0;) {
       left -= NODE_COST + blocks.longCount(node);
       index += blocks.count(node);
       blocks.compactLongs(node);

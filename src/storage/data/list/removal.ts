@@ -43,7 +43,7 @@ export class ListRemoval {
     // The current run of kept entries starts at `run` and will be moved to `to`.
     let run = first;
     let to = first;
-    for (let at = first; at < stop && removed < maxCount; ) {
+    for (let at = first; at < stop && removed < maxCount;) {
       const size = blocks.entryBytesAt(block, at);
       if (this.#equals(block, at, size, bytes, start, end)) {
         blocks.freeLongAt(block, at);
@@ -74,7 +74,7 @@ export class ListRemoval {
     // The current run of kept entries ends at `run` and will be moved to end at `to`.
     let run = stop;
     let to = stop;
-    for (let at = stop; at > first && removed < maxCount; ) {
+    for (let at = stop; at > first && removed < maxCount;) {
       const size = blocks.entryBytesBefore(block, at);
       at -= size;
       if (!this.#equals(block, at, size, bytes, start, end)) continue;

@@ -248,7 +248,7 @@ export class ScoreTree {
     const { words } = this.#arena;
     const nodes = this.#nodes;
     let seen = 0;
-    for (let { leaf } = this, left = count; leaf !== 0 && left > 0; ) {
+    for (let { leaf } = this, left = count; leaf !== 0 && left > 0;) {
       const size = nodes.count(leaf);
       const passed = leaf !== this.leaf ? 0 : reverse ? size - 1 - this.index : this.index;
       const taken = Math.min(left, size - passed);

@@ -142,7 +142,7 @@ function expectSame(actual: Pair[], expected: Pair[]): void {
 }
 
 function freeAll(set: SortedSet, root: number, slice: number): void {
-  for (let rest = root; rest !== 0; ) rest = set.freeSlice(rest, slice);
+  for (let rest = root; rest !== 0;) rest = set.freeSlice(rest, slice);
 }
 
 /** The first entry and the entry count of a subtree. */

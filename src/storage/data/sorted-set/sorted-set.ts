@@ -304,7 +304,7 @@ export class SortedSet {
   removeRanks(first: number, count: number, visit: () => void): void {
     const root = this.#open;
     const tree = this.#tree;
-    for (let end = first + count; end > first; ) {
+    for (let end = first + count; end > first;) {
       const step = Math.min(PREFETCHED, end - first);
       tree.seek(root, end - 1);
       this.prefetchResult = tree.prefetch(step, true);

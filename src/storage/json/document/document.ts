@@ -233,7 +233,7 @@ export class JsonDocument {
     const { bytes } = span.page;
     // Names in one object often share a prefix, so their last bytes are compared first.
     const last = name[name.length - 2];
-    for (let at = span.start; at < span.end; ) {
+    for (let at = span.start; at < span.end;) {
       const colon = stringEnd(bytes, at, span.end);
       const end = valueEnd(bytes, colon + 1, span.end);
       this.budget.charge(end - at);

@@ -35,7 +35,7 @@ export function appendBatch(
   /** By slot: the position of its highest new ID in the batch. */
   const newest = new Map<number, number>();
   let hasGap = false;
-  for (const reader = new ByteReader(bytes); reader.left > 0; ) {
+  for (const reader = new ByteReader(bytes); reader.left > 0;) {
     const slot = reader.uint16();
     const start = reader.skipShortBlock();
     const offset = offsetOf(slot);

@@ -136,7 +136,7 @@ export class Outboxes {
     const out = new ByteWriter(Math.min(maxBytes, this.bytes) + 1024);
     const ends: number[] = [];
     let slot = this.#cursors[partition];
-    for (let left = this.waiting[partition]; left > 0 && out.length < maxBytes; ) {
+    for (let left = this.waiting[partition]; left > 0 && out.length < maxBytes;) {
       left -= this.#counts[slot];
       if (this.#counts[slot] > 0) {
         let id = 0;

@@ -41,7 +41,7 @@ export class RowStash {
     if (this.length === 0) this.#residentBytesBefore = arena.residentBytes;
     let previous = 0;
     let freeBytes = Infinity;
-    for (let from = start; from < end; ) {
+    for (let from = start; from < end;) {
       freeBytes = arena.largestFreeBytes(Math.min(freeBytes, end - from));
       const block = arena.allocOrNone(freeBytes || NEW_BLOCK_BYTES);
       if (block === 0) return false;
@@ -65,7 +65,7 @@ export class RowStash {
     const segment = this.#segments.pop();
     invariant(segment !== undefined, 'the stash has a segment');
     out?.reserve(segment.length);
-    for (let block = segment.first, left = segment.length; block !== 0; ) {
+    for (let block = segment.first, left = segment.length; block !== 0;) {
       const view = arena.views[block >>> CHUNK_SHIFT];
       const next = view.getInt32(offsetOf(block), true);
       const start = offsetOf(block) + LINK_BYTES;

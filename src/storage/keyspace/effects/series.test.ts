@@ -17,7 +17,7 @@ function opsOf(change: (primary: Driver) => void, level = COMPACT_LEVEL): number
   expect(replica.keyspace.digest()).toBe(primary.keyspace.digest());
   const reader = new EffectReader();
   const ops: number[] = [];
-  for (reader.open(effects, 0, effects.length); reader.next(); ) ops.push(reader.op);
+  for (reader.open(effects, 0, effects.length); reader.next();) ops.push(reader.op);
   return ops;
 }
 

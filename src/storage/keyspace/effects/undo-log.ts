@@ -379,7 +379,7 @@ export class UndoLog {
   #takeFrom(rowStart: number, keptStart: number, apply: RowVisitor): void {
     const writer = this.#writer;
     const view = new DataView(writer.bytes.buffer, writer.bytes.byteOffset);
-    for (let end = writer.length; end > rowStart; ) {
+    for (let end = writer.length; end > rowStart;) {
       const rowEnd = end - LENGTH_BYTES;
       const start = rowEnd - view.getUint32(rowEnd, true);
       apply(writer.bytes, start, rowEnd);

@@ -96,7 +96,7 @@ class Migration {
       target.keyspace.staged.apply(out.bytes, 0, out.length);
       out.clear();
     };
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       isDone = copy.step(1 + random.below(random.chance(0.1) ? 100 * stepBytes : stepBytes));
       if (random.chance(0.5)) deliver();
       this.changeTarget(others, 10);

@@ -270,7 +270,7 @@ const row = (bytes: Uint8Array): Put => string(latin1(bytes));
 /** Splits a list into nodes. */
 function nodes(texts: readonly string[], random: Prng): string[][] {
   const out: string[][] = [];
-  for (let at = 0; at < texts.length; ) {
+  for (let at = 0; at < texts.length;) {
     const count = 1 + random.below(5);
     out.push(texts.slice(at, at + count));
     at += count;

@@ -136,7 +136,7 @@ function totalsOf(collection: Collection, end: Collection['atStart']): Record<st
 
 function rangesOf(slots: Uint8Array): SlotRange[] {
   const ranges: SlotRange[] = [];
-  for (let first = slots.indexOf(1); first >= 0; ) {
+  for (let first = slots.indexOf(1); first >= 0;) {
     const gap = slots.indexOf(0, first);
     const end = gap < 0 ? SLOT_COUNT : gap;
     ranges.push([first, end - 1]);

@@ -357,7 +357,7 @@ export class Streams {
     const step = isStepwise
       ? Math.ceil((STEP_BYTES * stream.length) / memory.ofRecord(record))
       : count;
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       const removed = undo.possible ? Math.min(left, step) : left;
       if (undo.possible) this.#keepFirst(key, keyStart, keyEnd, removed);
       stream.removeFirst(removed);
