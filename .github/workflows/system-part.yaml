@@ -24,6 +24,8 @@ jobs:
       with: {fetch-depth: 0}
     - uses: actions/setup-node@v4
       with: {node-version: 26}
+    - uses: actions/setup-python@v6
+      with: {python-version-file: .python-version}
     - uses: actions/setup-go@v5
       with: {go-version: stable, cache: false}
     - uses: azure/setup-helm@v4

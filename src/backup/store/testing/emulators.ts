@@ -10,7 +10,7 @@ import { freePort } from '#base/testing/free-port.ts';
 import { untilListening } from './s3-server.ts';
 
 const FOLDER = join(import.meta.dirname, '../../../../node_modules/.emulators');
-const AZURITE = join(FOLDER, 'azurite-3.37.0/node_modules/.bin/azurite-blob');
+const AZURITE = join(FOLDER, 'azurite-3.38.0/node_modules/.bin/azurite-blob');
 const FAKE_GCS = join(FOLDER, 'fake-gcs-server-1.56.1/fake-gcs-server');
 
 export const HAS_AZURITE = existsSync(AZURITE);
