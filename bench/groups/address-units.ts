@@ -54,7 +54,9 @@ async function run({ settings, cases, directory, baseline }: GroupContext): Prom
       if (!cases.includes(name)) continue;
       const load = { commands: [command], keys: KEYS, connections: 50, pipeline: 16 };
       const on = (server: Server) => ({
-        prepare: async () => void (await fill(server, [SET], 3 * KEYS, KEYS)),
+        prepare: async () => {
+          await fill(server, [SET], 3 * KEYS, KEYS);
+        },
         run: (seconds: number) => runLoad({ ...load, port: server.port, seconds }),
       });
       rows.push(await compare(servers, { title: name.toUpperCase(), on }, settings));

@@ -62,21 +62,21 @@ async function run({ settings, directory }: GroupContext): Promise<string> {
   };
   try {
     const unit = await infoNumber(server, 'mem_address_unit');
-    await stage(
-      'fill',
-      async () => void (await send(server, parts, (part) => data.part(part).writes)),
-    );
+    await stage('fill', async () => {
+      await send(server, parts, (part) => data.part(part).writes);
+    });
     await stage('verify', () => verify([]));
     await stage('snapshot', async () => `file of ${mebibytes(await takeSnapshot(server))}`);
-    await stage(
-      'overwrite',
-      async () => void (await send(server, overwritten, (part) => data.part(part, 1).writes)),
-    );
+    await stage('overwrite', async () => {
+      await send(server, overwritten, (part) => data.part(part, 1).writes);
+    });
     const digests: string[] = [];
     const digest = () =>
       withLongestPing(server, async () => void digests.push(await digestOf(server)));
     await stage('digest', digest);
-    await stage('`kill -9` and restart', async () => void (await crash(server)));
+    await stage('`kill -9` and restart', async () => {
+      await crash(server);
+    });
     await stage('verify', () => verify(overwritten));
     await stage('digest', digest);
     if (digests[0] !== digests[1]) throw new Error('the restart changed the digest');

@@ -18,8 +18,10 @@ function encode(values: readonly Reply[]): Uint8Array[] {
     else if (typeof value === 'string') text += `$${value.length}\r\n${value}\r\n`;
     else if (value instanceof Uint8Array) {
       const { buffer, byteOffset, length } = value;
-      if (length <= MAX_JOINED_BYTES)
-        return add(Buffer.from(buffer, byteOffset, length).toString('latin1'));
+      if (length <= MAX_JOINED_BYTES) {
+        add(Buffer.from(buffer, byteOffset, length).toString('latin1'));
+        return;
+      }
       pieces.push(Buffer.from(`${text}$${length}\r\n`, 'latin1'), value);
       text = '\r\n';
     } else if ('line' in value) text += `${value.line}\r\n`;
@@ -74,7 +76,8 @@ export class CheckedConnection {
         const [wanted, got] = [piece, rest].map((one) =>
           JSON.stringify(Buffer.from(one.subarray(at, at + 80)).toString('latin1')),
         );
-        return this.#done.reject(new Error(`expected ${wanted}, but received ${got}`));
+        this.#done.reject(new Error(`expected ${wanted}, but received ${got}`));
+        return;
       }
       if (length < piece.length) this.#expected.push(piece.subarray(length));
       rest = rest.subarray(length);

@@ -15,7 +15,10 @@ import { PACKAGE_ROOT } from './package-root.ts';
 import { CommandError, UsageError } from './subcommand.ts';
 
 async function run(args: readonly string[]): Promise<void> {
-  if (args[0] === '__complete') return complete(SUBCOMMANDS, args.slice(1));
+  if (args[0] === '__complete') {
+    await complete(SUBCOMMANDS, args.slice(1));
+    return;
+  }
   const line = readCommandLine(args);
   if ('options' in line) await line.wants.run(line.options, line.operands);
   else if (line.wants === 'help') process.stdout.write(helpText(SUBCOMMANDS, line.topic));

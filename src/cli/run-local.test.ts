@@ -61,7 +61,9 @@ function local(...flags: string[]) {
   child.stdout.on('data', (text) => void (run.stdout += String(text)));
   child.stderr.on('data', (text) => void (run.stderr += String(text)));
   const stop = () => (child.kill('SIGINT'), run.ended);
-  onTestFinished(async () => void (await stop()));
+  onTestFinished(async () => {
+    await stop();
+  });
   return Object.assign(run, {
     stop,
     async until(text: string): Promise<void> {

@@ -106,7 +106,9 @@ function keepWriting(write: () => Promise<unknown>): () => Promise<number> {
     state.isStopped = true;
     return writing;
   };
-  onTestFinished(async () => void (await stop().catch(() => null)));
+  onTestFinished(async () => {
+    await stop().catch(() => null);
+  });
   return stop;
 }
 
@@ -181,7 +183,9 @@ test('changes that the capture has dropped cause another comparison', async () =
     "redis.call('DEL', 'k1') for i = 1, 30000 do redis.call('SET', 'k-' .. i, i) end";
   const result = await copy(source, target, {
     onWarning: (message) => warnings.push(message),
-    untilWritesStop: async () => void (await source.client.eval(overflow, 0)),
+    untilWritesStop: async () => {
+      await source.client.eval(overflow, 0);
+    },
   });
   expect(warnings).toEqual([expect.stringContaining('the comparison starts again')]);
   expect(result).toMatchObject(COMPLETE);
@@ -192,7 +196,9 @@ test('a write to the source after the stop, or to the target at any time, fails 
   const [source, target] = await Promise.all([standalone(), peer()]);
   const stop = keepWriting(() => source.client.incr('k'));
   await expect.poll(() => source.client.exists('k')).toBe(1);
-  const untilWritesStop = async () => void (await target.client.append('other', 'x'));
+  const untilWritesStop = async () => {
+    await target.client.append('other', 'x');
+  };
   const { isComplete, disturbances } = await copy(source, target, { untilWritesStop });
   await stop();
   expect(isComplete).toBe(false);

@@ -96,7 +96,9 @@ test.each([
   });
 
   // The source sends no notifications, so the final comparison must copy this write.
-  const untilWritesStop = async (): Promise<void> => void (await sides.source.admin.set('a', '3'));
+  const untilWritesStop = async (): Promise<void> => {
+    await sides.source.admin.set('a', '3');
+  };
   expect(await copy({ existing: 'mirror', untilWritesStop })).toMatchObject(COMPLETE);
   expect(await sides.target.admin.get('a')).toBe('3');
 });

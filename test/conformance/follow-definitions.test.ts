@@ -37,7 +37,9 @@ test('every target shard gets the libraries of all primaries, and a conflict pre
   const message = expect.stringContaining('library billing differs');
   await untilMatch(() => target.status(), { error: { code: 'LibraryConflict', message } });
   expect(await target.fence()).toMatchObject({ result: 'refused', message });
-  await target.restart(async () => void (await run(third, 'FUNCTION FLUSH')));
+  await target.restart(async () => {
+    await run(third, 'FUNCTION FLUSH');
+  });
   await expectResult(target, 'billing', /^:2/);
 
   await load(first, 'search', 3);

@@ -56,7 +56,9 @@ class Migration {
     const isStandalone = source.primaries.length === 1;
     const spec = { ...specFor(source), ...(isStandalone && { clusterMode: false, numShards: 1 }) };
     this.target = localCluster(this.directory, 'shop', spec);
-    onTestFinished(async () => void (await this.stopWriters()));
+    onTestFinished(async () => {
+      await this.stopWriters();
+    });
   }
 
   static async start(
@@ -103,8 +105,14 @@ class Migration {
 
   async injectFault(): Promise<void> {
     const kind = this.#random.below(3);
-    if (kind === 0) return await killReplicator(this.target);
-    if (kind === 1) return await this.#dropLinks();
+    if (kind === 0) {
+      await killReplicator(this.target);
+      return;
+    }
+    if (kind === 1) {
+      await this.#dropLinks();
+      return;
+    }
     const primaries = await primariesOf(this.target, this.#patience);
     this.target.kill(primaries[this.#random.below(primaries.length)], 'SIGKILL');
   }

@@ -74,7 +74,10 @@ export class Faults {
     if (chance(0.4)) world.log(this.#disturbOperator());
     for (let attempt = 0; attempt < 20; attempt++) {
       const text = pick(this.#enabled)();
-      if (text !== '') return world.log(text);
+      if (text !== '') {
+        world.log(text);
+        return;
+      }
     }
   }
 

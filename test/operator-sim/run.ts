@@ -64,7 +64,8 @@ async function converge(world: World, administrator: Administrator): Promise<voi
   if (found !== null) {
     const { reason = 'no condition' } =
       conditionOf(world.cluster, 'Stalled') ?? conditionOf(world.cluster, 'Reconciling') ?? {};
-    return world.violate(found[0], `${found[1]} (${reason})`);
+    world.violate(found[0], `${found[1]} (${reason})`);
+    return;
   }
   world.writes.length = 0;
   await world.tick(30_000);

@@ -59,7 +59,10 @@ export class RawClient {
   ping(): Promise<string> {
     const { socket } = this;
     return new Promise((resolve) => {
-      if (socket.destroyed) return resolve('');
+      if (socket.destroyed) {
+        resolve('');
+        return;
+      }
       socket.once('data', (chunk: Buffer) => resolve(chunk.toString('latin1').trim()));
       socket.once('close', () => resolve(''));
       socket.resume().write('PING\r\n');
@@ -83,7 +86,10 @@ export class RawClient {
         tail = (tail + chunk.subarray(-KEPT_CHARACTERS).toString('latin1')).slice(-KEPT_CHARACTERS);
         if (tail.endsWith(MARK_REPLY)) finish(false);
       };
-      if (socket.destroyed) return finish(true);
+      if (socket.destroyed) {
+        finish(true);
+        return;
+      }
       socket.on('data', onData).on('close', onClose).resume();
       void this.#sendWithMark(requests);
     });

@@ -31,7 +31,8 @@ export async function replay(
     const manifest = await findManifest(store, object);
     if (manifest === null) continue;
     emit(recordedPlan(task, store, manifest));
-    return emit({ type: 'backup', object, manifest });
+    emit({ type: 'backup', object, manifest });
+    return;
   }
   const plan = await planReplay(source, task, task.target);
   emit(planReport(plan));

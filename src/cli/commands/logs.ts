@@ -45,7 +45,10 @@ export const logs: Subcommand = {
     await withKube(options, async (kube) => {
       await findCluster(kube, name);
       const pods = await chosenPods(kube, name, members);
-      if (options['follow'] === true) return follow(kube, pods, lines, write);
+      if (options['follow'] === true) {
+        await follow(kube, pods, lines, write);
+        return;
+      }
       const recent = await readLogs(kube, pods, lines);
       for (const line of recent.hidden) process.stderr.write(`${line}\n`);
       if (recent.hidden.length === pods.size && pods.size > 0) process.exitCode = EXIT.unknown;

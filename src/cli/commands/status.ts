@@ -38,7 +38,10 @@ export const status: Subcommand = {
       throw new UsageError('--watch cannot be used with --output json');
     await withKube(options, async (kube) => {
       const all = () => inspectAll(kube, name, options);
-      if (options['watch'] === true) return watch(all, options);
+      if (options['watch'] === true) {
+        await watch(all, options);
+        return;
+      }
       const clusters = await all();
       if (asJson) writeJson(name === undefined ? { items: clusters } : clusters[0]);
       else if (clusters.length === 0) process.stderr.write(`${nothing(kube, options)}\n`);

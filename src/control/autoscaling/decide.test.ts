@@ -59,7 +59,7 @@ test('one nearly full shard is reported, and adds no shard', () => {
   });
 });
 
-test('the target never falls or more than doubles, and rises only if nothing prevents a step', () => {
+test('the target never falls or more than doubles, and rises only if nothing prevents a step', async () => {
   const rarely = fc.nat(4).map((number) => number === 0);
   const cases = fc.record({
     used: fc.array(fc.nat(400), { minLength: 2, maxLength: 9 }),
@@ -74,7 +74,7 @@ test('the target never falls or more than doubles, and rises only if nothing pre
     wasResharding: rarely,
     blocker: rarely.map((is) => (is ? 'the cluster is paused' : '')),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(cases, ({ used, ...more }) => {
       const { status, events } = decide(used, 400, more);
       const kept = Math.min(used.length, more.maxShards);

@@ -122,9 +122,9 @@ test('above 27 GiB, a volume must hold three times maxmemory', () => {
   );
 });
 
-test('the data of a full shard still fits after more memory or storage has widened the unit', () => {
+test('the data of a full shard still fits after more memory or storage has widened the unit', async () => {
   const gibibytes = integer({ min: 1, max: 400 }).map((count) => count * GIB);
-  assert(
+  await assert(
     property(gibibytes, gibibytes, gibibytes, gibibytes, (a, b, c, d) => {
       const [before, after] = [Math.min, Math.max].map(
         (pick) => planMemory(pick(a, b), pick(c, d)).maxmemoryBytes,
@@ -143,10 +143,10 @@ test('the smaller volume of data and log members counts', () => {
   expect(smallestStorageBytes(spec({ storage: { size: '4Gi' } }))).toBe(4 * GIB);
 });
 
-test('maxmemory and the rest of the process always stay below the limit', () => {
+test('maxmemory and the rest of the process always stay below the limit', async () => {
   const limits = integer({ min: MIN_DATA_MEMORY_BYTES, max: 512 * GIB });
   const storage = integer({ min: 64 * MIB, max: 4096 * GIB });
-  assert(
+  await assert(
     property(limits, storage, (limitBytes, storageBytes) => {
       const { maxmemoryBytes } = planMemory(limitBytes, storageBytes);
       expect(maxmemoryBytes).toBeGreaterThanOrEqual(MIB);

@@ -61,9 +61,9 @@ function context(spec: object = {}): ClusterContext {
 
 const clusterNames = stringMatching(/^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$/).filter(isName);
 
-test("every object name fits Kubernetes' limits, even for the longest cluster name", () => {
+test("every object name fits Kubernetes' limits, even for the longest cluster name", async () => {
   const shapes = { numShards: 500, numReplicasPerShard: 0, transactionLog: { copies: 7 } };
-  assert(
+  await assert(
     property(clusterNames, (cluster) => {
       const members = clusterMembers(cluster, shapes).slice(-7);
       const labels = [

@@ -29,8 +29,8 @@ test.each([
   },
 );
 
-test('the number of voters in a shard is odd and at least copies', () => {
-  assert(
+test('the number of voters in a shard is odd and at least copies', async () => {
+  await assert(
     property(integer({ min: 0, max: 5 }), copies, (numReplicasPerShard, least) => {
       const { data, log } = memberCounts({
         numReplicasPerShard,
@@ -54,8 +54,8 @@ test('a cluster of two shards with a replica each has these members', () => {
   ]);
 });
 
-test('growing never renames a member', () => {
-  assert(
+test('growing never renames a member', async () => {
+  await assert(
     property(integer({ min: 1, max: 6 }), integer({ min: 0, max: 6 }), (data, log) => {
       const names = (counts: { data: number; log: number }): string[] =>
         shardMembers('shop', '0001', counts).map((member) => member.name);

@@ -65,11 +65,11 @@ test('the primaries of all shards come last', () => {
   expect(turns).toEqual([...logs, '0001-002', '0002-002', '0001-001', '0002-001']);
 });
 
-test('a healthy member is never restarted while another member is unhealthy', () => {
+test('a healthy member is never restarted while another member is unhealthy', async () => {
   const any = array(record({ healthy: boolean(), current: boolean() }), {
     maxLength: 9,
   });
-  assert(
+  await assert(
     property(any, (states) => {
       const members = states.map(
         (state, at): RolloutMember => ({

@@ -44,8 +44,8 @@ test('three shards with a replica each: first primaries in three zones, each sha
   ]);
 });
 
-test('with three zones or more no zone holds a majority of a shard', () => {
-  assert(
+test('with three zones or more no zone holds a majority of a shard', async () => {
+  await assert(
     property(shapes, integer({ min: 3, max: 6 }), (of, numZones) => {
       const zoneNames = Array.from({ length: numZones }, (_, at) => `zone-${at}`);
       const whole = shape(of.numShards, of.numReplicasPerShard, of.copies);
@@ -57,8 +57,8 @@ test('with three zones or more no zone holds a majority of a shard', () => {
   );
 });
 
-test('first primaries are spread evenly over the zones', () => {
-  assert(
+test('first primaries are spread evenly over the zones', async () => {
+  await assert(
     property(shapes, integer({ min: 1, max: 6 }), (of, numZones) => {
       const zoneNames = Array.from({ length: numZones }, (_, at) => `zone-${at}`);
       const { members, zones } = assign(shape(of.numShards, of.numReplicasPerShard), zoneNames);
@@ -71,12 +71,12 @@ test('first primaries are spread evenly over the zones', () => {
   );
 });
 
-test("scaling out and in changes no member's zone", () => {
+test("scaling out and in changes no member's zone", async () => {
   const sizes = record({
     numShards: integer({ min: 1, max: 6 }),
     numReplicasPerShard: integer({ min: 0, max: 5 }),
   });
-  assert(
+  await assert(
     property(array(sizes, { minLength: 2, maxLength: 6 }), (steps) => {
       let fixed = new Map<string, string>();
       for (const { numShards, numReplicasPerShard } of steps) {

@@ -187,7 +187,7 @@ test('FT.TAGVALS, FT.PROFILE and FT.EXPLAIN', () => {
   ]);
 });
 
-test('any sequence of tokens is a query or a search error', () => {
+test('any sequence of tokens is a query or a search error', async () => {
   const tokens = `( ) [ ] { } | - ~ * % " ' \\ , => @t: @g:{ @n:[ @n> @v: $q $two 1 park the \xff =>{$weight: [KNN @v [VECTOR_RANGE`;
   const property = fc.property(fc.array(fc.constantFrom(' ', ...tokens.split(' '))), (parts) => {
     try {
@@ -197,12 +197,12 @@ test('any sequence of tokens is a query or a search error', () => {
       return error instanceof SearchError;
     }
   });
-  fc.assert(property, { seed: SEED, numRuns: scaled(5000) });
+  await fc.assert(property, { seed: SEED, numRuns: scaled(5000) });
 });
 
-test('any escaped tag finds its document', () => {
+test('any escaped tag finds its document', async () => {
   const harness = new IndexHarness('ON JSON SCHEMA $.g AS g TAG');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.string(), fc.string({ unit: 'grapheme' })), (text) => {
       harness.putJson('k', { g: `x${text}` });
       expect(harness.keys(`@g:{x${latin1(utf8(text)).replace(/\W/g, '\\$&')}}`)).toEqual(['k']);

@@ -122,7 +122,10 @@ export class ClusterController implements StartedCluster {
     });
     if (object.metadata.deletionTimestamp !== undefined) {
       const blocker = deletionBlocker(store, object, failure !== '');
-      if (blocker === '') return await this.#delete(object, status);
+      if (blocker === '') {
+        await this.#delete(object, status);
+        return;
+      }
       this.#announce(object, 'Normal', 'DeletionWaits', `the deletion waits: ${blocker}`);
       if (!object.spec.deletionProtection) status = { ...status, phase: 'snapshotting' };
     }

@@ -29,7 +29,8 @@ interface Waiting {
 
 /** Listens for the lifetime of the thread, and reports the port number or the listen error on `port`. */
 export function run(data: ProbeWorkerData, port: MessagePort): void {
-  void new Probes(data, port);
+  // oxlint-disable-next-line no-new
+  new Probes(data, port);
 }
 
 class Probes {

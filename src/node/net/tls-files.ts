@@ -138,7 +138,8 @@ function check(files: Certificates, directory: string): TlsMaterial {
       throw new Error('tls.key is not the key of tls.crt');
     }
     const { cert, key, ca } = files;
-    if (ca !== null) void new X509Certificate(ca);
+    // oxlint-disable-next-line no-new -- The constructor throws if the CA is not a certificate.
+    if (ca !== null) new X509Certificate(ca);
     // Build a context now, so that it cannot fail later in a listener.
     createSecureContext({ cert, key, ...(ca === null ? {} : { ca }) });
     return { ...files, notAfterMs: leaf.validToDate.getTime() };

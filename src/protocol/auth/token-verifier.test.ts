@@ -127,12 +127,12 @@ test('malformed and weak keys are ignored, and the other keys work', () => {
   expect(verify(token())).toEqual({ subject: SUBJECT });
 });
 
-test('a token with an arbitrary part is refused, and its subject is not reported', () => {
+test('a token with an arbitrary part is refused, and its subject is not reported', async () => {
   const { verify } = trusting();
   const encoded = fc.json().map((json) => Buffer.from(json).toString('base64url'));
   const part = fc.oneof(encoded, fc.string({ unit: 'binary-ascii' }));
   const valid = fc.constantFrom(token(), ec.token(TIMES), presigned());
-  fc.assert(
+  await fc.assert(
     fc.property(valid, fc.nat(2), part, (text, at, other) => {
       expect(verify(text.split('.').with(at, other).join('.'))).toEqual({
         reason: expect.any(String),

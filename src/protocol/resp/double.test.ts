@@ -43,9 +43,9 @@ test('doubles are formatted as in Redis 7.2', () => {
   for (const [value, text] of cases) expect([value, written(value)]).toEqual([value, text]);
 });
 
-test('the fast formatter and parser agree with the exact ones', () => {
+test('the fast formatter and parser agree with the exact ones', async () => {
   const decimal = tuple(maxSafeInteger(), nat(16)).map(([digits, places]) => digits / 10 ** places);
-  assert(
+  await assert(
     property(oneof(decimal, double({ noNaN: true })), (value) => {
       const text = written(value);
       expect(text).toBe(formatDouble(value));

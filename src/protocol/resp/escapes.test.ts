@@ -4,13 +4,13 @@ import { utf8 } from '#base/bytes.ts';
 import { scaled, SEED } from '#base/testing/seeds.ts';
 import { escapeBytes, hexDump, unescapeBytes, unescapePattern } from './escapes.ts';
 
-test('escaped text preserves every byte and has no control or format character', () => {
+test('escaped text preserves every byte and has no control or format character', async () => {
   const character = fc.nat(0x1ffff).map((point) => String.fromCodePoint(point));
   const inputs = fc.oneof(
     fc.uint8Array(),
     fc.array(character).map((all) => utf8(all.join(''))),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(inputs, (bytes) => {
       expect(unescapeBytes(escapeBytes(bytes))).toEqual(bytes);
       expect(escapeBytes(bytes)).not.toMatch(/\p{C}/u);

@@ -67,8 +67,10 @@ export class Applier implements CommandSink {
   }
 
   add(route: number, database: number, bytes: Uint8Array, start: number, end: number): void {
-    if (route >= 0)
-      return this.#writer.commands(this.#target.owners[route], database, bytes, start, end);
+    if (route >= 0) {
+      this.#writer.commands(this.#target.owners[route], database, bytes, start, end);
+      return;
+    }
     const { definitions, clusterMode, isOnlyStream } = this.#options;
     // A flush also drops the indexes of RediSearch.
     definitions.isStale = true;

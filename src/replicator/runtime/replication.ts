@@ -136,7 +136,10 @@ export class Replication {
     );
     this.#stopReason =
       reasons.find((reason) => reason.isInconsistent) ?? this.#stopReason ?? reasons.at(0) ?? null;
-    if (this.#stopReason === null) return await this.#follow(target, signal);
+    if (this.#stopReason === null) {
+      await this.#follow(target, signal);
+      return;
+    }
     await target.stop(this.#stopReason);
     this.#error.clear();
     this.#phase = 'stopped';
@@ -206,10 +209,11 @@ export class Replication {
     // A demotion that fails leaves no following shard to stop.
     if (reason === null || this.#phase === 'demoting') {
       this.#error.set(error);
-      return await this.#waitForChange(
+      await this.#waitForChange(
         backoffMs(this.#copyAttempts, RETRY_MS, LONGEST_COPY_RETRY_MS),
         signal,
       );
+      return;
     }
     this.#log.error(reason, 'following has stopped');
     this.#stopReason = reason;

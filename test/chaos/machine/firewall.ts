@@ -33,6 +33,6 @@ let latest: Promise<void> = Promise.resolve();
 function change(action: string, rules: readonly string[]): Promise<void> {
   const lines = ['*filter', ...rules.map((rule) => `${action} OUTPUT -p tcp ${rule}`), 'COMMIT'];
   const script = 'printf "%s\\n" "$@" | iptables-restore --noflush';
-  latest = latest.then(async () => void (await run('sh', '-c', script, 'change', ...lines)));
+  latest = latest.then(() => run('sh', '-c', script, 'change', ...lines)).then(() => undefined);
   return latest;
 }

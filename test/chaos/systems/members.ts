@@ -209,7 +209,9 @@ export class Members {
       ports: Object.values(ports as unknown as Record<string, number>).filter((port) => port > 0),
       isSurvivor: name === SURVIVOR,
       halt: () => (assignment.isGone ? Promise.resolve(() => {}) : cluster.halt(name)),
-      signal: (signal) => void (assignment.isGone || this.signal(name, signal)),
+      signal: (signal) => {
+        if (!assignment.isGone) this.signal(name, signal);
+      },
       withDisk: (use) =>
         this.#use(assignment, () => (assignment.isGone ? undefined : use(assignment.disk))),
     };

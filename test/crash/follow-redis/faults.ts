@@ -74,7 +74,10 @@ export async function killSourcePrimary({
   if (sentinel !== null)
     await untilReply(sentinel, 'SENTINEL REPLICAS shop', /master-link-status\r\n\$2\r\nok/);
   await primaries[0].stop();
-  if (sentinel === null) return await untilReply(replicas[0], 'CLUSTER FAILOVER TAKEOVER', /^\+OK/);
+  if (sentinel === null) {
+    await untilReply(replicas[0], 'CLUSTER FAILOVER TAKEOVER', /^\+OK/);
+    return;
+  }
   await untilReply(sentinel, 'SENTINEL FAILOVER shop', /^\+OK/);
   await untilReply(
     sentinel,
@@ -92,7 +95,8 @@ export async function forgetSourcePrimary({
   if (sentinel !== null) {
     // A reset during the failover would cancel it.
     await untilReply(sentinel, 'SENTINEL REPLICAS shop', new RegExp(`:${killed.port}\\b`));
-    return await untilReply(sentinel, 'SENTINEL RESET shop', /^:1/);
+    await untilReply(sentinel, 'SENTINEL RESET shop', /^:1/);
+    return;
   }
   const nodes = await replicas[0].client.call('CLUSTER', 'NODES');
   const id = new RegExp(`^(\\w+) \\S+:${killed.port}@`, 'm').exec(nodes)?.[1];

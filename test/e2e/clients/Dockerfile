@@ -8,7 +8,7 @@ WORKDIR /clients
 COPY python/requirements.txt python/
 RUN pip3 install --break-system-packages --no-cache-dir -r python/requirements.txt
 RUN npm install --no-audit --no-fund --loglevel=error \
-  ioredis@6.0.0 redis@6.3.1 bullmq@6.7.12 connect-redis@11.0.0 express-session@1.19.0
+  ioredis@6.2.0 redis@6.4.0 bullmq@6.9.14 connect-redis@11.0.0 express-session@1.19.0
 COPY . ./
 # By default, Python parses all system CAs for each connection. The tests use none of them.
 ENV SSL_CERT_FILE=/dev/null

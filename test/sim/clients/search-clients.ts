@@ -49,7 +49,10 @@ function deleter(crew: MigrationClients, documents: readonly Document[], isJson:
     const key = `doc:{${documents[round % DOCUMENTS].key}}${n}`;
     const writeAndCount = (write: string[], expected: number, then: () => void): void =>
       client.send(write, (written) => {
-        if (written === undefined) return next();
+        if (written === undefined) {
+          next();
+          return;
+        }
         client.send(['FT.SEARCH', 'docs', `@n:[${n} ${n}]`, 'NOCONTENT'], (reply) => {
           if (Array.isArray(reply) && reply[0] !== expected) {
             const fault = reply[0] === 0 ? 'missed a document' : 'returned a surplus document';

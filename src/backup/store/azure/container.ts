@@ -57,7 +57,10 @@ export class AzureContainer implements Bucket {
 
   async write(upload: Upload): Promise<void> {
     const { name, size, content, writer } = upload;
-    if (!isOnePiece(size)) return await this.#writeBlocks(upload);
+    if (!isOnePiece(size)) {
+      await this.#writeBlocks(upload);
+      return;
+    }
     const body = await gather(content, size);
     await this.requests.run(`write ${name}`, async () => {
       const options = { ...newBlob(writer, md5Of(body)), ...within(UPLOAD_MS) };

@@ -84,8 +84,9 @@ describe.skipIf(!HAS_FAKE_GCS)('Google Cloud Storage (needs `sh bin/setup --emul
     await store.create('cut', 17 * MIB, noise(1, 17 * MIB));
     let gets = 0;
     // The test cuts when the second range is requested, because the connections are shared with earlier tests.
-    proxy.rule = () =>
-      void (++gets === 2 && line.cuts.push({ direction: 'answer', afterBytes: MIB }));
+    proxy.rule = () => {
+      if (++gets === 2) line.cuts.push({ direction: 'answer', afterBytes: MIB });
+    };
     expect(await digestOf(store.read('cut'))).toBe(await digestOf(noise(1, 17 * MIB)));
     expect(line.cutCount).toBe(1);
   });

@@ -60,7 +60,8 @@ class S3Bucket implements Bucket {
     const mode = await (this.#mode ??= this.#detect(what));
     if (!isOnePiece(size)) {
       await this.#sweep(name);
-      return await uploadInPieces(this.#s3, upload, await this.#multipartMode(mode));
+      await uploadInPieces(this.#s3, upload, await this.#multipartMode(mode));
+      return;
     }
     const body = await gather(content, size);
     await this.requests.run(what, async () => {

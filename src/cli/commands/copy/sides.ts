@@ -118,7 +118,10 @@ async function withEndpoint(
   work: (endpoint: Endpoint) => Promise<void>,
 ): Promise<void> {
   const access = accessOf(options, side);
-  if (!/^[a-z0-9-]+$/.test(operand)) return await work(urlEndpoint(operand, access));
+  if (!/^[a-z0-9-]+$/.test(operand)) {
+    await work(urlEndpoint(operand, access));
+    return;
+  }
   const { KubernetesPlatform } = await import('#management/kubernetes/platform.ts');
   await withKube(options, async (kube, { config }) => {
     const cluster = await findCluster(kube, operand);

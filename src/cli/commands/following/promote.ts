@@ -61,7 +61,10 @@ async function runPromote(kube: Clusters, name: string, options: ParsedFlags): P
     if (asJson) writeJson(follow);
     else process.stdout.write(`${[headline, ...resultLines(follow, isRedis)].join('\n')}\n`);
   };
-  if (before.phase === 'promoted') return report(`${name} is already promoted`, before);
+  if (before.phase === 'promoted') {
+    report(`${name} is already promoted`, before);
+    return;
+  }
   if (isForced || mayLackWrites(before)) {
     const lines = [...lossLines(before), ...warningLines(before)];
     process.stderr.write(`Last reported state of ${name}:\n${lines.join('\n')}\n`);

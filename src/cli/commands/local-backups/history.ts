@@ -50,7 +50,10 @@ export const localHistory: CommandForm = {
     const clusterId = query.clusterId || archive.clusterId;
     const task = { ...archive, ...query, task: 'history', cluster, clusterId } as const;
     const history = historyView(await runTask(task, 'history'));
-    if (asJson) return writeJson(history);
+    if (asJson) {
+      writeJson(history);
+      return;
+    }
     const [location, ...flags] = locationArguments(archive);
     const words = [location, cluster, 'MANIFEST', '--cluster-id', history.clusterId, ...flags];
     const restore = `${programName()} restore ${words.map(shellWord).join(' ')}`;

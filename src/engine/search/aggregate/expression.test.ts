@@ -27,11 +27,11 @@ test.each([
   expect(evaluate(text)).toBe(value);
 });
 
-test('multiplication binds tighter than subtraction, which associates to the left', () => {
+test('multiplication binds tighter than subtraction, which associates to the left', async () => {
   const products = fc.array(fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 }), {
     minLength: 1,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(products, (terms) => {
       const value = terms.map((factors) => factors.reduce((a, b) => a * b)).reduce((a, b) => a - b);
       expect(evaluate(terms.map((factors) => factors.join('*')).join(' - '))).toBe(value);
@@ -40,7 +40,7 @@ test('multiplication binds tighter than subtraction, which associates to the lef
   );
 });
 
-test('any text has a value or is a search error', () => {
+test('any text has a value or is a search error', async () => {
   const operand = fc.constantFrom(
     '@s',
     '@missing',
@@ -66,5 +66,5 @@ test('any text has a value or is a search error', () => {
       return error instanceof SearchError;
     }
   });
-  fc.assert(property, { seed: SEED, numRuns: scaled(3000) });
+  await fc.assert(property, { seed: SEED, numRuns: scaled(3000) });
 });

@@ -197,7 +197,9 @@ test('a selective query takes few steps in a large index', () => {
   ]);
   let steps = 0;
   harness.limits.stepUnits = 50;
-  harness.betweenSteps = () => void steps++;
+  harness.betweenSteps = () => {
+    steps++;
+  };
   for (const query of ['@g:{all} @n:[777 777]', 'all w777* -w1', '"all w777" @n>0'])
     expect(harness.keys(query)).toEqual(['k777']);
   expect(steps).toBe(0);

@@ -266,7 +266,10 @@ export class SnapshotDirectory implements SnapshotFiles, EncryptedFiles {
   /** The rename does not yield, so that no reader combines the header of one file with the frames of the other. */
   async #replace(file: SnapshotFile, temporary: string, sink: FrameSink): Promise<void> {
     const { files, directory } = this.#options;
-    if (!this.#list.includes(file)) return await files.removeAsync(temporary);
+    if (!this.#list.includes(file)) {
+      await files.removeAsync(temporary);
+      return;
+    }
     const name = this.#pathOf(file);
     const old = files.openUncached(name);
     try {

@@ -129,21 +129,28 @@ export class CertificateStore {
       inputsOf(context, holders, await this.#authorities.read(context, 'client'));
     switch (action.type) {
       case 'make-ca':
-        return await this.#authorities.make(context, action.ca, action.clusterId);
+        await this.#authorities.make(context, action.ca, action.clusterId);
+        return;
       case 'keep-ca':
-        return await this.#authorities.keepClientCa(context, action.claims);
+        await this.#authorities.keepClientCa(context, action.claims);
+        return;
       case 'rotate-ca':
-        return await this.#authorities.rotate(context, action);
+        await this.#authorities.rotate(context, action);
+        return;
       case 'issue':
-        return await (action.member === null
+        await (action.member === null
           ? this.#serving.issue(await inputs())
           : this.#issuePeer(context, action.member));
+        return;
       case 'change-signer':
-        return await this.#serving.change(await inputs(), action.step, action.time);
+        await this.#serving.change(await inputs(), action.step, action.time);
+        return;
       case 'request-certificate':
-        return await this.#issuers.request(context, (await inputs()).subject);
+        await this.#issuers.request(context, (await inputs()).subject);
+        return;
       case 'withdraw-certificate':
-        return await this.#issuers.withdraw(context);
+        await this.#issuers.withdraw(context);
+        return;
     }
   }
 
