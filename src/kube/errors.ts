@@ -2,7 +2,7 @@
  * Errors of Kubernetes API requests. Each has a stable `code`: the reason in the server's Status (`NotFound`,
  * `Conflict`, `AlreadyExists`, `Expired`…), or a code defined here.
  */
-import { stringAt } from './object.ts';
+import { listAt, stringAt } from './object.ts';
 
 /** The API server answered with an error. `code` is its reason; `status` the HTTP status. */
 export class ApiError extends Error {
@@ -114,6 +114,16 @@ const REASONS: Readonly<Record<number, string>> = {
   504: 'Timeout',
 };
 
+/**
+ * A write carries a uid as a precondition. If another object has taken the name, the server reports an invalid change
+ * of that field, although the writer only has to read again.
+ */
+function isAboutUid(status: unknown): boolean {
+  return listAt(status, 'details', 'causes').some(
+    (cause) => stringAt(cause, 'field') === 'metadata.uid',
+  );
+}
+
 /** Builds the error for a response with HTTP status `status`, whose body may be a Kubernetes Status. */
 export function apiErrorFrom(status: number, body: string, retryAfter: string): ApiError {
   let reason = REASONS[status] ?? `Http${status}`;
@@ -124,6 +134,8 @@ export function apiErrorFrom(status: number, body: string, retryAfter: string): 
     if (typeof parsed.reason === 'string' && parsed.reason !== '') reason = parsed.reason;
     if (typeof parsed.message === 'string') message = parsed.message;
     objectName = stringAt(parsed, 'details', 'name');
+    if (status === 422 && isAboutUid(parsed))
+      return new ApiError(409, 'Conflict', message, 0, objectName);
   } catch {
     // The body is not a Status, for example a proxy's error page. The HTTP status is enough.
   }
