@@ -66,7 +66,7 @@ test('the package runs a cluster from a project folder, installed from a tarball
   const packages = await paste('npm ls --all --long --parseable');
   expect(
     packages.match(/:(?:request|jsonpath-plus|@kubernetes\/client-node)@\d+/g)?.sort(),
-  ).toEqual([':@kubernetes/client-node@2', ':jsonpath-plus@10']);
+  ).toEqual([':@kubernetes/client-node@2']);
 
   // Every program loads, and the tour passes, on the oldest Node that the package declares.
   const oldest = join(folder, 'oldest');
