@@ -50,7 +50,7 @@ export function lowerCompilerPriority(): void {
     const niceness = Math.min(MAX_NICENESS, getPriority() + BACKGROUND_NICENESS);
     for (const thread of readdirSync('/proc/self/task')) {
       const name = readFileSync(`/proc/self/task/${thread}/comm`, 'latin1');
-      if (name.startsWith('V8Worker')) setPriority(Number(thread), niceness);
+      if (name.includes('V8Worker')) setPriority(Number(thread), niceness);
     }
   } catch {
     // Only Linux has a priority for each thread.
