@@ -6,6 +6,7 @@
 import { invariant } from '#base/invariant.ts';
 import { CommandIndex } from '#engine/commands/command-index.ts';
 import { admittedCommands } from '#engine/commands/table.ts';
+import { raiseInliningLimits } from '#node/server/compiler-tuning.ts';
 import type { Session } from '#node/session/session.ts';
 import { Session as RealSession } from '#node/session/session.ts';
 import { OPEN_USER, request, TestConnection, TestHost } from '#node/session/testing/host.ts';
@@ -103,5 +104,7 @@ function measure({
   return best;
 }
 
+// Every member does so before it serves clients.
+raiseInliningLimits();
 const results = Object.fromEntries(CASES.map((one) => [one.name, measure(one)]));
 process.stdout.write(JSON.stringify(results));
