@@ -38,8 +38,12 @@ export class GcsBucket implements Bucket {
     this.location = location;
     this.#prefix = new Prefix(at.prefix);
     this.#auth = googleAuth(at, location);
+    // The SDK refuses credentials of another universe, such as a sovereign cloud's, unless it is told their domain.
+    const universeDomain = this.#auth.cachedCredential?.universeDomain;
     const storage = new Storage({
-      ...(at.serviceUrl === '' ? {} : { apiEndpoint: server }),
+      ...(at.serviceUrl === ''
+        ? {}
+        : { apiEndpoint: server, ...(universeDomain && { universeDomain }) }),
       authClient: this.#auth,
       useAuthWithCustomEndpoint: true,
       projectId: NO_PROJECT,
