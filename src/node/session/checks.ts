@@ -5,7 +5,7 @@ import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
 import type { AdmittedKeys } from '#storage/keyspace/admitted-keys.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
-import { ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS, quotable } from '#protocol/resp/errors.ts';
 import type { Transaction } from './transaction.ts';
 
 /** The command names no key. */
@@ -86,13 +86,13 @@ export function errorCode(bytes: Uint8Array, from: number): string {
 export function unknownCommand(args: Arguments): string {
   let begun = '';
   for (let i = 1; i < args.count && begun.length < 128; i++) {
-    begun += `'${args.text(i).slice(0, 128 - begun.length)}' `;
+    begun += `'${quotable(args.text(i), 128 - begun.length)}' `;
   }
-  return withAlternative(ERRORS.unknownCommand(args.text(0).slice(0, 128), begun), args);
+  return withAlternative(ERRORS.unknownCommand(args.text(0), begun), args);
 }
 
 export function unknownSubcommand(args: Arguments, container: string): string {
-  const error = ERRORS.unknownSubcommand(args.text(1).slice(0, 128), container.toUpperCase());
+  const error = ERRORS.unknownSubcommand(args.text(1), container.toUpperCase());
   return withAlternative(error, args, true);
 }
 

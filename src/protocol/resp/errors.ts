@@ -28,13 +28,13 @@ export const ERRORS = {
     `ERR '${name}' tried to access a key that is not among its key arguments`,
   /** `name` as COMMAND spells it: lower case, `container|subcommand` for a subcommand. */
   wrongArity: (name: string): string => `ERR wrong number of arguments for '${name}' command`,
-  /** `name` and `begun` (each argument in quotes, one space after it) as the client sent them, cut to 128 bytes. */
+  /** `begun` has each argument in quotes, with one space after it. */
   unknownCommand: (name: string, begun: string): string =>
-    `ERR unknown command '${name}', with args beginning with: ${begun}`,
+    `ERR unknown command '${quotable(name)}', with args beginning with: ${begun}`,
   unknownSubcommand: (sub: string, container: string): string =>
-    `ERR unknown subcommand '${sub}'. Try ${container} HELP.`,
+    `ERR unknown subcommand '${quotable(sub)}'. Try ${container} HELP.`,
   subcommandSyntax: (sub: string, container: string): string =>
-    `ERR unknown subcommand or wrong number of arguments for '${sub}'. Try ${container} HELP.`,
+    `ERR unknown subcommand or wrong number of arguments for '${quotable(sub)}'. Try ${container} HELP.`,
 
   // Strings, counters and expiry
   invalidKeyCount: 'ERR invalid numkeys value',
@@ -512,3 +512,8 @@ export const MEMORY_ERRORS = {
   watches:
     'OOM command not allowed: watched keys take half of the client memory limit; retry the transaction or watch fewer keys',
 } as const;
+
+/** Returns the part of an argument that Redis quotes in an error: up to a zero byte, and at most `maxLength` characters. */
+export function quotable(argument: string, maxLength = 128): string {
+  return argument.slice(0, maxLength).split('\0', 1)[0];
+}

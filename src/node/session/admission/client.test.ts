@@ -9,6 +9,19 @@ import {
   TestHost,
 } from '#node/session/testing/host.ts';
 
+test('an unknown name is quoted up to a zero byte or 128 characters, as in Redis', () => {
+  const client = new TestHost().connect();
+  expect(client.send('no\0such', 'a\0b', 'c')).toBe(
+    "-ERR unknown command 'no', with args beginning with: 'a' 'c' \r\n",
+  );
+  expect(client.send('object', 'a\r\n\0b')).toBe(
+    "-ERR unknown subcommand 'a  '. Try OBJECT HELP.\r\n",
+  );
+  expect(client.send('object', 'x'.repeat(200))).toBe(
+    `-ERR unknown subcommand '${'x'.repeat(128)}'. Try OBJECT HELP.\r\n`,
+  );
+});
+
 test('admission checks the command name, the arity and the permissions, in that order', () => {
   const host = new TestHost([CLOSED_DEFAULT, APP_USER]);
   const client = host.connect();
