@@ -43,6 +43,14 @@ function dataCommandsOf(stream: string): string[][] {
   return all.filter(([name]) => !/^(select|multi|exec|ping)$/i.test(name));
 }
 
+/** ioredis parses an integer above 2^53, such as the delivery count after `XNACK FATAL`, with a rounding error. */
+function rounded(reply: unknown): unknown {
+  if (Array.isArray(reply)) return reply.map(rounded);
+  return typeof reply === 'number' && reply > Number.MAX_SAFE_INTEGER
+    ? Number(reply.toPrecision(15))
+    : reply;
+}
+
 test.each(SERVERS)('a following shard applies the commands that %s propagates', async (name) => {
   const server = await startStandalone(name);
   const client = new Redis(server.port, '127.0.0.1');
@@ -65,5 +73,6 @@ test.each(SERVERS)('a following shard applies the commands that %s propagates', 
   for (const words of dataCommandsOf(chunks.join(''))) {
     expect.soft(target.apply(commands(words)), words.join(' ')).toBe('OK');
   }
-  for (const line of READS) expect.soft(target.call(line), line).toEqual(await call(line));
+  for (const line of READS)
+    expect.soft(rounded(target.call(line)), line).toEqual(rounded(await call(line)));
 });
