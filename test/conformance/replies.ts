@@ -12,12 +12,15 @@ import { differOnlyInTies, mayStoreTie, type Ties, tiesOf } from './geo-ties.ts'
 import type { OracleName } from './oracles.ts';
 import type { RedisConnection } from './redis-server.ts';
 import { parseReply } from './reply-parser.ts';
+import { ShrunkLists } from './shrunk-lists.ts';
 
 /** The context that a failure report includes besides the commands. */
 export interface FailureContext {
   readonly oracle: OracleName;
   readonly seed: number;
 }
+
+const shrunkLists = new WeakMap<RedisConnection, ShrunkLists>();
 
 /** Runs the commands on both servers and compares the replies. `run` returns Holdfast's reply to one command. */
 export async function compareReplies(
@@ -26,6 +29,8 @@ export async function compareReplies(
   commands: readonly Line[],
   run: (line: Line) => string,
 ): Promise<void> {
+  const shrunk = shrunkLists.getOrInsertComputed(redis, () => new ShrunkLists());
+  const mayBeQuicklist: boolean[] = [];
   const lines: Line[] = [];
   const ties: Ties[] = [];
   const ours: string[] = [];
@@ -36,7 +41,8 @@ export async function compareReplies(
     if (storesDifference(context.oracle, line) || mayStoreTie(line, tied)) continue;
     lines.push(line);
     ties.push(tied);
-    const reply = run(line);
+    const reply = shrunk.run(line, run);
+    mayBeQuicklist.push(shrunk.isAskedBy(line));
     ours.push(reply);
     const replay = REPLAYS.get(line[0].toUpperCase())?.(line, parseReply(reply)) ?? null;
     sent.push(replay?.line ?? line);
@@ -46,6 +52,7 @@ export async function compareReplies(
   for (const [i, line] of lines.entries()) {
     if (timesAgree(line, ours[i], theirs[i])) continue;
     if (isUnfinishedScan(line, ours[i]) || isUnfinishedScan(line, theirs[i])) continue;
+    if (mayBeQuicklist[i] && theirs[i].includes('quicklist')) continue;
     if (differOnlyInTies(ours[i], theirs[i], ties[i])) continue;
     if (isKnownDifference(context.oracle, line, ours[i], theirs[i])) continue;
     const seen = { ...context, before: lines.slice(Math.max(0, i - 3), i), line: sent[i] };
