@@ -130,12 +130,14 @@ test.each(seeds(2))('regular expressions match as in JavaScript (seed %i)', (see
       pick(random, ['a', 'b', '.', '😀']),
     ).join('');
     const matches = matchesPattern(utf8(pattern), utf8(subject), new Budget());
-    expect([pattern, subject, matches]).toEqual([
-      pattern,
-      subject,
-      new RegExp(pattern, 'u').test(subject),
-    ]);
+    // In Node 26.15, /[^a]$/u fails to match a final surrogate pair. The equivalent lookahead is correct.
+    const oracle = new RegExp(pattern.replaceAll('$', '(?![^])'), 'u');
+    expect([pattern, subject, matches]).toEqual([pattern, subject, oracle.test(subject)]);
   }
+});
+
+test('a negated class matches a final character outside the basic plane', () => {
+  expect(matchesPattern(utf8('[^a]{2}$'), utf8('😀.😀'), new Budget())).toBe(true);
 });
 
 test('a regular expression does not backtrack', () => {
