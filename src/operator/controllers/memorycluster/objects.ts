@@ -1,8 +1,8 @@
 /**
  * Plans the actions that create, update and delete a cluster's Kubernetes objects. This file writes a member's
  * StatefulSet only if it is missing or edited, if the cluster is suspended, or if its `replicas` is not 1. Any other
- * change waits until the rollout reaches the member (rollout/rollout.ts). An operator upgrade therefore restarts no
- * member by itself. Pure.
+ * change waits until the rollout reaches the member (rollout/rollout.ts), and so does a template that may fit no node.
+ * An operator upgrade therefore restarts no member by itself. Pure.
  */
 import { ANNOTATIONS, claimName, LABELS, memberServiceName } from '#api/names.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
@@ -32,6 +32,7 @@ import { memberZoneSpread } from './membership/placement.ts';
 import { templateHash } from './pod-template.ts';
 import { claimNotes } from './records/claim-notes.ts';
 import { leftovers } from './resharding/migration.ts';
+import type { SchedulingPlan } from './rollout/rollout-plan.ts';
 import {
   allClaimsOf,
   claimsOf,
@@ -50,12 +51,11 @@ import {
 /**
  * Returns the actions for all objects except certificates and rollout updates.
  *
- * @param holdsVolumes true if no volume may grow yet
  * @param now RFC 3339
  */
 export function objectActions(
   view: ClusterView,
-  holdsVolumes: boolean,
+  scheduling: SchedulingPlan,
   now: string,
 ): readonly Action[] {
   const { context, observed, shards } = view;
@@ -76,7 +76,7 @@ export function objectActions(
     ...observed.repairs.map((object): Action => ({ type: 'repair-metadata', object })),
     ...manifests.map((manifest): Action => ({ type: 'apply', manifest })),
     ...memberServiceActions(view),
-    ...memberActions(view, holdsVolumes, now),
+    ...memberActions(view, scheduling, now),
     ...removals(view),
     ...leftovers(view),
   ];
@@ -86,7 +86,11 @@ export function objectActions(
  * Applies claims and StatefulSets, but not before the cluster has its ID and peer CA, and not while another cluster's
  * claims exist or the source of its data is being checked or replayed.
  */
-function memberActions(view: ClusterView, holdsVolumes: boolean, now: string): readonly Action[] {
+function memberActions(
+  view: ClusterView,
+  { holdsVolumes, keepingTemplate }: SchedulingPlan,
+  now: string,
+): readonly Action[] {
   if (view.clusterId === '' || foreignClaims(view).length > 0) return [];
   if (view.restoration?.preparation !== undefined || view.seeding?.isChecking === true) return [];
   const actions: Action[] = [];
@@ -98,7 +102,8 @@ function memberActions(view: ClusterView, holdsVolumes: boolean, now: string): r
     }
     const live = liveSet(view, member);
     if (live === undefined || mayWrite(view, member, live)) {
-      actions.push({ type: 'apply', manifest: desiredSet(view, member) });
+      const build = keepingTemplate.has(member.name) ? withOnlyNewClaim : desiredSet;
+      actions.push({ type: 'apply', manifest: build(view, member) });
     }
   }
   return actions;
@@ -225,19 +230,22 @@ export function withOnlyNewClaim(view: ClusterView, member: Member): Manifest {
       ? { name: 'data', persistentVolumeClaim: { claimName: claim } }
       : volume,
   );
+  const hash = isChangingClaim(view, member) ? { [ANNOTATIONS.specHash]: claim } : {};
   const template = {
-    metadata: {
-      labels: metadata.labels,
-      annotations: { ...metadata.annotations, [ANNOTATIONS.specHash]: claim },
-    },
+    metadata: { labels: metadata.labels, annotations: { ...metadata.annotations, ...hash } },
     spec: { ...(spec as object), volumes },
   };
   return { ...desired, spec: { ...(desired['spec'] as object), template } };
 }
 
+/** Returns true if the StatefulSet is written to stop its member or to start it again. */
+export function isScaled({ context }: ClusterView, live: KubeObject): boolean {
+  return context.spec.suspend || numberAt(live, 'spec', 'replicas') !== 1;
+}
+
 /** Outside a rollout, a write may only suspend the member, restore `replicas`, or undo an edit of its template. */
 function mayWrite(view: ClusterView, member: Member, live: KubeObject): boolean {
-  if (view.context.spec.suspend || numberAt(live, 'spec', 'replicas') !== 1) return true;
+  if (isScaled(view, live)) return true;
   return (
     live.metadata.managedFields?.some(editsTemplate) === true &&
     templateHash(live) === inputsHash(inputsOf(view, member))

@@ -139,7 +139,7 @@ export function plan(observed: Observed, now: string): Plan {
     ...volumes.actions,
     ...certificateActions(view, rotation, now),
     ...settings.actions,
-    ...objectActions(view, rollout.scheduling.holdsVolumes, now),
+    ...objectActions(view, rollout.scheduling, now),
     ...rollout.scheduling.actions,
     ...restoreActions(observed, view.restoration, now),
     ...formationActions(view),

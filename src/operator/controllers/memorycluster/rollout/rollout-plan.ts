@@ -24,11 +24,13 @@ export interface SchedulingPlan {
   readonly actions: readonly Action[];
   /** Members whose next pod is not known to fit. They keep their running pod. */
   readonly waiting: ReadonlySet<string>;
-  /** Why one of those pods does not fit; '' if that is not certain yet. */
+  /** Members that are being suspended or resumed, and whose next pod is not known to fit. They keep their template. */
+  readonly keepingTemplate: ReadonlySet<string>;
+  /** Why the pod of a waiting member does not fit; '' if that is not certain yet. */
   readonly problem: string;
   /** True if volumes should grow but must wait. */
   readonly holdsVolumes: boolean;
-  /** True if larger resources are not effective yet, because no pod that has them is scheduled. */
+  /** True if new resources are not effective yet, because no pod that has them is scheduled. */
   readonly holdsResources: boolean;
   readonly zoneMove: ZoneMove | null;
 }

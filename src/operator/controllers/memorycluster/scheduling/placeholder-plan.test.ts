@@ -1,8 +1,10 @@
 /** Tests that no member is stopped and no volume grows until the members' new pods are known to fit. */
 import { expect, test } from 'vitest';
+import { fieldAt, type KubeObject } from '#kube/object.ts';
 import type { PlaceholderRequest } from '#operator/controllers/memorycluster/actions.ts';
 import type { ObservedPod, PodRefusal } from '#operator/controllers/memorycluster/observed.ts';
 import { type Plan, plan } from '#operator/controllers/memorycluster/plan.ts';
+import { containerOf } from '#operator/controllers/memorycluster/pod-template.ts';
 import { claimsOf } from '#operator/controllers/memorycluster/storage/claims.ts';
 import { sizeOf } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
 import {
@@ -246,4 +248,69 @@ test('a placeholder that the kubelet has ended proves nothing and is replaced', 
   simulation.reconcile();
   expect([simulation.disruptions, placeholders(simulation)]).toEqual([[], []]);
   expect(requestsOf(simulation.reconcile())).toHaveLength(2);
+});
+
+function memoryLimits({ observed }: SimulatedCluster): readonly unknown[] {
+  return [PRIMARY, REPLICA].map((name) =>
+    fieldAt(containerOf(observed.live.get(`StatefulSet/${name}`)), 'resources', 'limits', 'memory'),
+  );
+}
+
+function replicaCounts({ observed }: SimulatedCluster): readonly unknown[] {
+  return [PRIMARY, REPLICA, LOG].map((name) =>
+    fieldAt(observed.live.get(`StatefulSet/${name}`), 'spec', 'replicas'),
+  );
+}
+
+/** Suspends the cluster with `spec`, and resumes it with `resumed`. The members then return as they were. */
+function suspendAndResume(simulation: SimulatedCluster, spec: object, resumed = spec): void {
+  const { members } = simulation.observed;
+  simulation.write({ ...spec, suspend: true }).reconcile();
+  for (const member of members.values())
+    simulation.observed = withMember(simulation.observed, { ...member, pod: null, status: null });
+  simulation.write({ ...resumed, suspend: true }).settle();
+  expect(replicaCounts(simulation)).toEqual([0, 0, 0]);
+  simulation.write(resumed).settle();
+  expect(replicaCounts(simulation)).toEqual([1, 1, 1]);
+  simulation.observed = { ...simulation.observed, members };
+}
+
+test.for<[string, object]>([
+  ['before', LARGER],
+  ['during', {}],
+])('a limit that fits no node and is set %s a suspension stays held', ([, spec]) => {
+  const simulation = new SimulatedCluster();
+  const [limits, effective] = [memoryLimits(simulation), simulation.observed.previous?.effective];
+  simulation.scheduler = () => NO_ROOM;
+  simulation.write(spec).settle();
+  suspendAndResume(simulation, spec, LARGER);
+  expect([memoryLimits(simulation), sizes(simulation)]).toEqual([limits, ['1Gi']]);
+  const status = simulation.settle();
+  expect([reasonOf(status, 'Stalled'), status.effective]).toEqual(['ChangeBlocked', effective]);
+  expect(simulation.disruptions).toEqual([]);
+
+  simulation.scheduler = () => SCHEDULED;
+  simulation.settle();
+  expect([memoryLimits(simulation), sizes(simulation)]).toEqual([['32Gi', '32Gi'], ['55Gi']]);
+});
+
+test('a lower limit that a suspension holds is not effective, so that it is validated again', () => {
+  const simulation = new SimulatedCluster({ ...LARGER, maintenanceWindow: 'sun:05:00-sun:06:00' });
+  const smaller = { resources: { limits: { memory: '16Gi' } } };
+  simulation.write(smaller).settle();
+  suspendAndResume(simulation, smaller);
+  expect(simulation.settle().effective?.resources).toMatchObject(LARGER.resources);
+  expect(memoryLimits(simulation)).toEqual(['32Gi', '32Gi']);
+});
+
+test('a StatefulSet that was scaled by hand during a blocked change returns with its template', () => {
+  const simulation = changing(LARGER);
+  simulation.settle();
+  const limits = memoryLimits(simulation);
+  const live = new Map(simulation.observed.live);
+  const set = live.get(`StatefulSet/${REPLICA}`) as KubeObject;
+  live.set(`StatefulSet/${REPLICA}`, { ...set, spec: { ...(set.spec as object), replicas: 0 } });
+  simulation.observed = { ...simulation.observed, live };
+  simulation.settle();
+  expect([replicaCounts(simulation), memoryLimits(simulation)]).toEqual([[1, 1, 1], limits]);
 });

@@ -18,11 +18,13 @@ import { claimOf } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import {
   desiredSet,
+  isScaled,
   liveSet,
   volumeSizeOf,
   wantedClaim,
 } from '#operator/controllers/memorycluster/objects.ts';
 import type { ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
+import { templateHash } from '#operator/controllers/memorycluster/pod-template.ts';
 import type { SchedulingPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
 import { sizeOf } from '#operator/controllers/memorycluster/storage/unbound-claims.ts';
 import { inZone } from '#control/resources/affinity.ts';
@@ -80,6 +82,7 @@ export function planScheduling(
       .filter((member) => isBetweenPods(view, member))
       .map(({ name }) => ({ name, problem: '' })),
   ];
+  const keeping = view.members.filter((member) => keepsTemplate(view, member));
   const isResizeUnproven = isUnprovenResize(view);
   const lacksPod = view.members.some(
     (member) => member.kind === 'data' && runsOrRan(view, member) && !hasNode(view, member),
@@ -92,10 +95,30 @@ export function planScheduling(
       zoneMove === null ? decisions.flatMap(({ wanted }) => wanted) : [zoneMove.placeholder],
     ),
     waiting: new Set(waiting.map(({ name }) => name)),
+    keepingTemplate: new Set(keeping.map(({ name }) => name)),
     problem: waiting.find(({ problem }) => problem !== '')?.problem ?? '',
-    holdsVolumes: isGrowing && (waiting.length > 0 || (isResizeUnproven && lacksPod)),
-    holdsResources: isResizeUnproven && (lacksPod || changing.some(({ kind }) => kind === 'data')),
+    holdsVolumes:
+      isGrowing && (waiting.length + keeping.length > 0 || (isResizeUnproven && lacksPod)),
+    holdsResources:
+      keeping.some(isData) || (isResizeUnproven && (lacksPod || changing.some(isData))),
   };
+}
+
+function isData({ kind }: Member): boolean {
+  return kind === 'data';
+}
+
+/**
+ * Returns true if the member must stop or start on its present template. Placeholders need a running pod, so the
+ * rollout applies the change afterward. An edit by hand leaves the hash unchanged, and is undone.
+ */
+function keepsTemplate(view: ClusterView, member: Member): boolean {
+  const live = liveSet(view, member);
+  if (live === undefined || !isScaled(view, live) || !runsOrRan(view, member)) return false;
+  return (
+    changesConstraints(view, member) &&
+    templateHash(live) !== templateHash(desiredSet(view, member))
+  );
 }
 
 function needsLargerClaim(view: ClusterView, member: Member): boolean {
