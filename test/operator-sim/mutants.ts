@@ -26,7 +26,7 @@ export const MUTANTS = [
     'O2',
     'a restart bypasses the check of the majority',
     GATE,
-    'mayVote(member) ?',
+    'mayVote(member, members) ?',
     'false ?',
   ),
   mutant(

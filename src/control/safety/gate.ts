@@ -105,7 +105,8 @@ function whyUnsafeForMember(
         : whyMajorityNeeds(member, members);
     case 'restart':
       return (
-        whyCannotStartAgain(member) || (mayVote(member) ? whyMajorityNeeds(member, members) : '')
+        whyCannotStartAgain(member) ||
+        (mayVote(member, members) ? whyMajorityNeeds(member, members) : '')
       );
     case 'suspend':
       return whyCannotStartAgain(member);
@@ -121,11 +122,14 @@ function whyCannotStartAgain({ name, volume, process, missingKeys }: MemberEvide
   return `${name} needs the missing encryption key ${truncatedList(missingKeys)}`;
 }
 
-/** The control plane may be unable to reach a member that its shard still reaches. */
-function mayVote({ status, process }: MemberEvidence): boolean {
-  return status === null
-    ? process === 'ready'
-    : status.quorum && status.voters.includes(status.memberId);
+/**
+ * The control plane may be unable to reach a member that its shard still reaches. A member votes before it is ready,
+ * so a shard that has a quorum may depend on any running process.
+ */
+function mayVote({ status, process }: MemberEvidence, members: readonly MemberEvidence[]): boolean {
+  if (status !== null) return status.quorum && status.voters.includes(status.memberId);
+  const hasQuorum = members.some((one) => one.status?.quorum === true);
+  return process === 'ready' || (process === 'running' && hasQuorum);
 }
 
 function whyMajorityNeeds(member: MemberEvidence, members: readonly MemberEvidence[]): string {

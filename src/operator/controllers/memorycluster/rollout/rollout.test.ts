@@ -1,5 +1,11 @@
 import { expect, test } from 'vitest';
-import { reasonOf } from '#operator/controllers/memorycluster/testing/observations.ts';
+import { plan } from '#operator/controllers/memorycluster/plan.ts';
+import {
+  changed,
+  reasonOf,
+  summarizeActions,
+  withMember,
+} from '#operator/controllers/memorycluster/testing/observations.ts';
 import {
   SimulatedCluster,
   LOG,
@@ -44,5 +50,24 @@ test.each([[LOG], [PRIMARY], [REPLICA, LOG], [PRIMARY, REPLICA, LOG]].map((late)
     simulation.now = new Date(Date.parse(simulation.now) + 300_000).toISOString();
     simulation.settle();
     expect(simulation.disruptions).toContain(`restart-pod ${late[0]}-0 force`);
+  },
+);
+
+test.for([
+  { shard: 'serves with its vote', quorum: true, restarts: [] },
+  { shard: 'has no majority', quorum: false, restarts: [`restart-pod ${REPLICA}-0 force`] },
+])(
+  'a starting member that does not respond is restarted only if it cannot be needed: its shard $shard',
+  ({ quorum, restarts }) => {
+    const simulation = new SimulatedCluster().write({ image: 'holdfast:next' });
+    simulation.setStatus(PRIMARY, { quorum, lease: quorum });
+    simulation.setPod(REPLICA, { ready: false, isRunning: true, readySince: simulation.now });
+    simulation.setPod(LOG, { deleting: true });
+    for (const name of [REPLICA, LOG]) {
+      const member = { ...changed(simulation.observed, name, {}), status: null };
+      simulation.observed = withMember(simulation.observed, member);
+    }
+    const actions = summarizeActions(plan(simulation.observed, simulation.now));
+    expect(actions.filter((line) => line.startsWith('restart'))).toEqual(restarts);
   },
 );
