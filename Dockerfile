@@ -34,9 +34,9 @@ ENV MALLOC_MMAP_THRESHOLD_=1048576 MALLOC_TRIM_THRESHOLD_=16777216
 # Request huge pages if the kernel offers them (`madvise`, the usual setting), so that key lookups cause fewer TLB
 # misses. Holdfast never forks, so it avoids the copy-on-write cost that makes huge pages harmful to other databases.
 ENV GLIBC_TUNABLES=glibc.malloc.hugetlb=1
-# redis-cli, for inspecting a member with `kubectl exec`.
+# redis-cli, for inspecting a member with `kubectl exec`, and tini, for the entry point.
 RUN apt-get update -qq \
-    && apt-get install -y -qq --no-install-recommends redis-tools \
+    && apt-get install -y -qq --no-install-recommends redis-tools tini \
     && rm -rf /var/lib/apt/lists/*
 WORKDIR /holdfast
 COPY --from=packages /holdfast/node_modules ./node_modules
@@ -56,6 +56,7 @@ USER 1000:1000
 RUN node -e "process.dlopen({ exports: {} }, '/holdfast/dist/node/io/native/io.node', os.constants.dlopen.RTLD_NOW)"
 # Fills the compile cache, which halves the startup time. At run time the cache is read-only and used only by this user.
 RUN node src/node/main.ts --help >/dev/null && node src/operator/main.ts --version
-# node runs as PID 1 and is the only process, so it receives signals directly.
-ENTRYPOINT ["node"]
+# The kernel drops a signal for which PID 1 has no handler, so a program that is still starting would miss SIGTERM. tini
+# forwards signals and returns node's exit status. `-s` avoids its warning in a pod that shares its process namespace.
+ENTRYPOINT ["tini", "-s", "--", "node"]
 CMD ["/holdfast/src/operator/main.ts"]

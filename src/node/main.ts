@@ -22,11 +22,21 @@ function readVersion(): string {
   return (JSON.parse(readFileSync(path, 'utf8')) as { version: string }).version;
 }
 
-async function start(node: Node): Promise<void> {
+async function start(node: Node, log: Logger): Promise<void> {
   await node.listen();
   raiseInliningLimits();
   lowerCompilerPriority();
   await node.start();
+  // Until now, a signal ends the process at once, which is as safe as a crash. A handler could not run while the
+  // verification of the log blocks the thread.
+  for (const signal of ['SIGTERM', 'SIGINT'] as const) {
+    process.on(signal, () => {
+      void node.stop(signal).then(() => {
+        log.info('stopped');
+        process.exit(0);
+      });
+    });
+  }
 }
 
 function main(): void {
@@ -55,15 +65,7 @@ function main(): void {
   process.on('uncaughtException', (error) => fail(log, error, 'uncaught exception'));
   process.on('unhandledRejection', (error) => fail(log, error, 'unhandled rejection'));
   const node = new Node(options, log, readVersion(), (error, what) => fail(log, error, what));
-  for (const signal of ['SIGTERM', 'SIGINT'] as const) {
-    process.on(signal, () => {
-      void node.stop(signal).then(() => {
-        log.info('stopped');
-        process.exit(0);
-      });
-    });
-  }
-  start(node).catch((error: unknown) => fail(log, error, 'could not start'));
+  start(node, log).catch((error: unknown) => fail(log, error, 'could not start'));
 }
 
 main();

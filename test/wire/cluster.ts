@@ -15,7 +15,7 @@ export const APP = { username: 'app', password: 'app-password-0123456789' };
 export function clusterForTests(
   manifests: string,
   nodeOptions: Partial<Options> = {},
-  options: Pick<LocalClusterOptions, 'tokenTrust' | 'zoneOf'> = {},
+  options: Pick<LocalClusterOptions, 'onEvent' | 'tokenTrust' | 'zoneOf'> = {},
 ): LocalCluster {
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-wire-'));
   const [definition] = defineClusters(parseManifests('test', manifests));

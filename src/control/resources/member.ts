@@ -272,7 +272,7 @@ function container(inputs: MemberInputs, isPortable: boolean): object {
     name: CONTAINERS.member,
     image: inputs.image,
     imagePullPolicy: 'IfNotPresent',
-    // The image's entry point is node itself, so that signals reach it and nothing else runs.
+    // The image's entry point runs node with these arguments. A `command` would bypass its init process.
     args: [...inputs.v8Options, PATHS.entry, ...inputs.arguments],
     ...withoutEmpty({ env }),
     resources: inputs.resources,
