@@ -264,7 +264,7 @@ for (const name of ['redis-7.2', 'redis-8.8', 'valkey-9.1'] as const) {
 
     test('the recorded samples are valid payloads', async () => {
       for (const [key, { version, payload }] of Object.entries(RECENT_SAMPLES)) {
-        if (version === 80) continue;
+        if (version > 14) continue;
         expect([key, await real(['RESTORE', key, '0', latin1(payload)])]).toEqual([key, OK]);
       }
     });

@@ -6,17 +6,14 @@ import { RDB_TYPE, VALKEY_TYPE_OFFSET } from './value-types.ts';
 
 /** Valkey 9 and later use the RDB versions from this one up. */
 export const FIRST_VALKEY_VERSION = 80;
-/** The versions of Redis 8.8 and Valkey 9.1. Every type that these servers write is in {@link RDB_TYPE} or below. */
-const NEWEST_KNOWN_VERSIONS = { redis: 14, valkey: 80 } as const;
+/** The versions of Redis 8.10 and Valkey 9.1. Every type that these servers write is in {@link RDB_TYPE} or below. */
+const NEWEST_KNOWN_VERSIONS = { redis: 15, valkey: 80 } as const;
 
 const UNSUPPORTED: ReadonlyMap<number, string> = new Map([
   [RDB_TYPE.moduleCandidate, 'a module value'],
   [RDB_TYPE.module, 'a module value'],
   [RDB_TYPE.array, 'a Redis array'],
 ]);
-/** From RDB version 15 on, Redis can store the field names of hashes in shared templates. */
-const TEMPLATE_TYPES: ReadonlySet<number> = new Set([29, 30, 31, 32]);
-const TEMPLATE_OPCODE = 242;
 const KNOWN: ReadonlySet<number> = new Set(Object.values(RDB_TYPE));
 
 export function isValkey(version: number): boolean {
@@ -39,13 +36,11 @@ export function typeOf(code: number, version: number): number {
  */
 export function describeUnsupported(type: number, version: number): string | null {
   if (KNOWN.has(type) || !isNewer(version)) return UNSUPPORTED.get(type) ?? null;
-  if (TEMPLATE_TYPES.has(type)) return 'a hash with a Redis 8.10 template';
   return `a value of type ${type % VALKEY_TYPE_OFFSET} of ${describeVersion(version)}`;
 }
 
 /** Describes an opcode that only a version for which {@link isNewer} holds can contain. */
 export function describeNewerOpcode(code: number, version: number): string {
-  if (code === TEMPLATE_OPCODE && !isValkey(version)) return 'a hash template of Redis 8.10';
   return `opcode ${code} of ${describeVersion(version)}`;
 }
 

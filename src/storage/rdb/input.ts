@@ -38,6 +38,11 @@ export class RdbInput {
     this.end = end;
   }
 
+  /** Returns an independent reader at the same position. */
+  fork(): RdbInput {
+    return new RdbInput(this.bytes, this.at, this.end, this.#longestStringBytes);
+  }
+
   /**
    * Advances by `count` bytes and returns the previous position. All read methods throw `EndOfInputError` past the
    * end.

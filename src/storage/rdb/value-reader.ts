@@ -12,13 +12,20 @@ import { Listpack } from './encodings/listpack.ts';
 import { Ziplist } from './encodings/ziplist.ts';
 import { Zipmap } from './encodings/zipmap.ts';
 import { ExpiringRow } from './expiring-row.ts';
+import { HashTemplates } from './hash-templates.ts';
 import type { RdbInput } from './input.ts';
 import { ListpackQuicklist, ZiplistQuicklist } from './lists.ts';
 import type { ModuleName } from './modules/codecs.ts';
 import { Piece } from './piece.ts';
-import type { Row } from './row.ts';
+import { type Row, Strings } from './row.ts';
 import { StreamReader } from './stream-reader.ts';
-import { type CollectionName, EXPIRING_HASH_TYPES, RDB_TYPE, STREAM_TYPES } from './value-types.ts';
+import {
+  type CollectionName,
+  EXPIRING_HASH_TYPES,
+  RDB_TYPE,
+  STREAM_TYPES,
+  TEMPLATE_HASH_TYPES,
+} from './value-types.ts';
 
 /** Receives the elements of a collection. The methods that return a boolean return false for a duplicate. */
 export interface CollectionVisitor {
@@ -53,7 +60,7 @@ const SCORES_WITHOUT_TEXT: readonly number[] = [Number.NaN, Infinity, -Infinity]
 interface Form {
   readonly collection: Exclude<CollectionName, 'stream'>;
   /** Opens the sequence of strings. A packed encoding reads its enclosing string into `whole`. */
-  readonly open: (input: RdbInput, whole: Piece, expiryShiftMs: number) => Row;
+  readonly open: (input: RdbInput, whole: Piece, reader: CollectionReader) => Row;
   /** Reads a score, for encodings that do not store it as a string of the sequence. */
   readonly score?: (input: RdbInput) => number;
 }
@@ -72,8 +79,13 @@ function packed(form: new (whole: ByteRange) => Row): Form['open'] {
 }
 
 function expiringHash(type: number): [number, Form] {
-  const open: Form['open'] = (input, whole, shiftMs) =>
-    new ExpiringRow(input, type, whole, shiftMs);
+  const open: Form['open'] = (input, whole, { expiryShiftMs }) =>
+    new ExpiringRow(input, type, whole, expiryShiftMs);
+  return [type, { collection: 'hash', open }];
+}
+
+function templateHash(type: number): [number, Form] {
+  const open: Form['open'] = (input, whole, { templates }) => templates.open(input, type, whole);
   return [type, { collection: 'hash', open }];
 }
 
@@ -93,6 +105,7 @@ const FORMS: ReadonlyMap<number, Form> = new Map<number, Form>([
   [RDB_TYPE.hashZiplist, { collection: 'hash', open: packed(Ziplist) }],
   [RDB_TYPE.hashListpack, { collection: 'hash', open: packed(Listpack) }],
   ...Array.from(EXPIRING_HASH_TYPES, expiringHash),
+  ...Array.from(TEMPLATE_HASH_TYPES, templateHash),
   [RDB_TYPE.zset, { collection: 'zset', open: strings(1), score: textScore }],
   [RDB_TYPE.zset2, { collection: 'zset', open: strings(1), score: (input) => input.float64() }],
   [RDB_TYPE.zsetZiplist, { collection: 'zset', open: packed(Ziplist) }],
@@ -137,16 +150,23 @@ export class CollectionReader {
   bytes = 0;
   /** The offset that is added to the expiry time of each hash field. */
   expiryShiftMs = 0;
+  /** The length of the longest string that {@link count} found last. */
+  longestBytes = 0;
   readonly #input: RdbInput;
   readonly #whole = new Piece();
   readonly #first = new Piece();
   readonly #second = new Piece();
   #form = LIST;
   #row: Row = EMPTY_ROW;
+  #templates: HashTemplates | null = null;
 
   constructor(input: RdbInput, visitor: CollectionVisitor) {
     this.#input = input;
     this.visitor = visitor;
+  }
+
+  get templates(): HashTemplates {
+    return (this.#templates ??= new HashTemplates());
   }
 
   /** Opens the collection of this RDB type that starts at the input position. */
@@ -154,7 +174,7 @@ export class CollectionReader {
     const form = FORMS.get(type);
     ensure(form !== undefined, 'unknown value type');
     this.#form = form;
-    this.#row = form.open(this.#input, this.#whole, this.expiryShiftMs);
+    this.#row = form.open(this.#input, this.#whole, this);
     return form.collection;
   }
 
@@ -171,7 +191,9 @@ export class CollectionReader {
   /** Counts the elements without passing them to the visitor. The collection must be opened again afterward. */
   count(): number {
     let strings = 0;
-    while (this.#row.next(this.#first)) strings++;
+    this.longestBytes = 0;
+    for (; this.#row.next(this.#first); strings++)
+      this.longestBytes = Math.max(this.longestBytes, this.#first.length);
     return strings / this.#stringsOfElement;
   }
 
@@ -222,26 +244,6 @@ export class CollectionReader {
     }
     ensure(!Number.isNaN(score), 'a sorted set score is not a number');
     return score;
-  }
-}
-
-/** A sequence of individually stored strings. */
-class Strings implements Row {
-  readonly size: number;
-  readonly #input: RdbInput;
-  #left: number;
-
-  constructor(input: RdbInput, count: number) {
-    this.#input = input;
-    this.size = count;
-    this.#left = count;
-  }
-
-  next(piece: Piece): boolean {
-    if (this.#left === 0) return false;
-    this.#left--;
-    this.#input.string(piece);
-    return true;
   }
 }
 

@@ -44,6 +44,11 @@ export const RDB_TYPE = {
   /** Adds the pending entries that `XNACK` released (Redis 8.8). */
   stream5: 27,
   array: 28,
+  /** Hashes whose field names are in a template (Redis 8.10). A DUMP payload includes it, and a file refers to it. */
+  hashTemplateListpack: 29,
+  hashTemplateListpackRef: 30,
+  hashTemplateArray: 31,
+  hashTemplateArrayRef: 32,
   /** A hash of Valkey 9 that stores each field's expiry time after its value. */
   hashValkey: VALKEY_TYPE_OFFSET + 22,
 } as const;
@@ -63,6 +68,13 @@ export const EXPIRING_HASH_TYPES: ReadonlySet<number> = new Set([
   RDB_TYPE.hashTimed,
   RDB_TYPE.hashListpackEx,
   RDB_TYPE.hashValkey,
+]);
+
+export const TEMPLATE_HASH_TYPES: ReadonlySet<number> = new Set([
+  RDB_TYPE.hashTemplateListpack,
+  RDB_TYPE.hashTemplateListpackRef,
+  RDB_TYPE.hashTemplateArray,
+  RDB_TYPE.hashTemplateArrayRef,
 ]);
 
 /** The RDB type that DUMP and export write for each built-in Redis type. Redis 7.0 and later reads all. */

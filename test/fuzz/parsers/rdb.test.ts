@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import { RdbCorruptError } from '#backup/convert/rdb/corrupt-error.ts';
 import { RdbReader } from '#backup/convert/rdb/reader.ts';
 import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
-import { fromLatin1 } from '#base/bytes.ts';
+import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { SEED } from '#base/testing/seeds.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
-import { drawSamples, sealed } from '#storage/rdb/testing/forms.ts';
+import { drawSamples, listpack, sealed } from '#storage/rdb/testing/forms.ts';
 import { RECENT_SAMPLES } from '#storage/rdb/testing/recent-samples.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { fileOf } from '#storage/snapshot/testing/file.ts';
@@ -69,6 +69,15 @@ test(`a damaged RDB file is refused as corrupt, or loads (SEED=${SEED})`, OPTION
       .expiry(2_000_000);
     // Key metadata in Redis: one class with one integer.
     if (dice.chance(0.1)) file.bytes(243, 1, 0, 0, 0, 0, 2, 5, 0);
+    if (dice.chance(0.2)) {
+      // A hash template, and a hash in each encoding that refers to it.
+      file.op(242, 1, 2).string('a').string('b');
+      file
+        .bytes(30)
+        .string('packed')
+        .string(latin1(listpack(['1', 'v', '2'])));
+      file.bytes(32).string('array').bytes(1).string('v').string('w');
+    }
     for (let i = 0; i < 3; i++)
       file.value(`key ${i}`, { type: 0, version: 11, payload: dice.pick(PAYLOADS) });
     keyspace.clear();

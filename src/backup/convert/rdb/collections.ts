@@ -60,6 +60,11 @@ export class RdbCollections {
     this.#reader.expiryShiftMs = shiftMs;
   }
 
+  /** Stores the hash template at the input position. Returns false if the file's templates exceed their limit. */
+  defineTemplate(): boolean {
+    return this.#reader.templates.define(this.#input);
+  }
+
   /** True while a collection has elements left for {@link next} to read. */
   get isOpen(): boolean {
     return this.#left > 0;
@@ -111,7 +116,7 @@ export class RdbCollections {
       reader.open(type);
     }
     if (size === 0) return false;
-    const encoding = packedEncoding(type, size, reader.packedBytes) | timedBit(type);
+    const encoding = packedEncoding(type, size, reader) | timedBit(type);
     this.#readAll(head, key, VALUE_TYPES[name], encoding, size);
     return true;
   }

@@ -108,14 +108,13 @@ test('the error identifies a file that is not RDB, and content that is not suppo
     damageOf(new RdbFile(version).op(254, 2).bytes(type).string('k\x1b"\x9b').string('v').end());
   expect(holding(14, 28)).toContain('key "k\\x1b\\x22\\x9b" in database 2 holds a Redis array');
   expect(holding(8, 6)).toContain('holds a module value');
-  for (const type of [29, 30, 31, 32])
-    expect(holding(15, type)).toContain('holds a hash with a Redis 8.10 template');
   expect(holding(81, 29)).toContain('type 29 of Valkey RDB version 81');
-  expect(holding(15, 33)).toContain('type 33 of Redis RDB version 15');
+  expect(holding(17, 33)).toContain('type 33 of Redis RDB version 17');
   expect(holding(81, 25)).toContain('type 25 of Valkey RDB version 81');
   expect(holding(80, 25)).toBe('invalid data: unknown value type');
-  expect(holding(15, 242)).toBe('a hash template of Redis 8.10 is not supported');
+  expect(holding(17, 241)).toBe('opcode 241 of Redis RDB version 17 is not supported');
   expect(holding(81, 242)).toBe('opcode 242 of Valkey RDB version 81 is not supported');
-  expect(holding(14, 242)).toBe('invalid data: unknown opcode 242');
+  expect(holding(15, 241)).toBe('invalid data: unknown opcode 241');
+  expect(holding(80, 242)).toBe('invalid data: unknown opcode 242');
   expect(holding(80, 243)).toContain('importing slots');
 });

@@ -12,17 +12,24 @@ import { ENCODING_LARGE, ENCODING_LISTPACK_SET, ENCODING_SMALL } from '#storage/
 import type { RdbInput } from '#storage/rdb/input.ts';
 import { skipElement } from '#storage/rdb/loose.ts';
 import { Piece } from '#storage/rdb/piece.ts';
-import { EXPIRING_HASH_TYPES, RDB_TYPE } from '#storage/rdb/value-types.ts';
+import type { CollectionReader } from '#storage/rdb/value-reader.ts';
+import { EXPIRING_HASH_TYPES, RDB_TYPE, TEMPLATE_HASH_TYPES } from '#storage/rdb/value-types.ts';
 
 const LIMITS = defaultLimits();
 /** A list with more elements than this is never a listpack. */
 const MAX_LISTPACK_ELEMENTS = 4096;
 
-/** Returns the encoding of a collection that is packed into one string of length `bytes`. */
-export function packedEncoding(type: number, size: number, bytes: number): number {
+/** Returns the encoding of a collection that is packed into one string, or of a hash with a template. */
+export function packedEncoding(
+  type: number,
+  size: number,
+  { packedBytes, longestBytes }: Pick<CollectionReader, 'packedBytes' | 'longestBytes'>,
+): number {
+  if (TEMPLATE_HASH_TYPES.has(type) && longestBytes > LIMITS.hashMaxListpackValue)
+    return ENCODING_LARGE;
   switch (type) {
     case RDB_TYPE.listZiplist:
-      return listEncodingAfterGrowing(ENCODING_SMALL, LIMITS, bytes, size);
+      return listEncodingAfterGrowing(ENCODING_SMALL, LIMITS, packedBytes, size);
     case RDB_TYPE.setIntset:
       return size <= LIMITS.setMaxIntsetEntries ? ENCODING_SMALL : ENCODING_LARGE;
     case RDB_TYPE.setListpack:

@@ -15,6 +15,8 @@ import { RdbReader } from './reader.ts';
 
 /** The format level for content without module values: it may include streams, expiring hash fields and functions. */
 const RDB_LEVEL = 3;
+/** Parsing pauses while this much output is waiting for the caller. */
+const MAX_PENDING_BYTES = 4 * 1024 * 1024;
 
 export interface RdbImportOptions {
   /**
@@ -79,19 +81,31 @@ async function* convert(
   memory?: MemoryEstimate,
 ): AsyncGenerator<Uint8Array> {
   let pieces: Uint8Array[] = [];
+  let pendingBytes = 0;
   const take = (): Uint8Array[] => {
     const taken = pieces;
     pieces = [];
+    pendingBytes = 0;
     return taken;
   };
-  const work = begin(nowMs, head, (bytes) => pieces.push(bytes.slice()));
+  function* drain(reader: RdbReader): Generator<Uint8Array> {
+    for (yield* take(); reader.isPaused; yield* take()) reader.resume();
+  }
+  const work = begin(nowMs, head, (bytes) => {
+    pieces.push(bytes.slice());
+    pendingBytes += bytes.length;
+  });
   const visitor = (): RecordVisitor => memory?.observe(work.visitor()) ?? work.visitor();
+  const isFull = (): boolean => pendingBytes >= MAX_PENDING_BYTES;
   for (const open of files) {
-    const reader = new RdbReader({ open: visitor, databases, nowMs, shifts });
+    const reader = new RdbReader({ open: visitor, databases, nowMs, shifts, isFull });
     for await (const bytes of open()) {
       reader.push(bytes);
-      yield* take();
+      yield* drain(reader);
     }
+    // The reader may have buffered many records while it waited for the end of a large value.
+    reader.resume();
+    yield* drain(reader);
     contents.push(reader.end());
   }
   work.finish();

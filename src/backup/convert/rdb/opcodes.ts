@@ -4,6 +4,8 @@
 export const LOWEST_OPCODE = 224;
 
 export const OPCODE = {
+  /** In Redis: the field names that several hashes share. */
+  hashTemplate: 242,
   /** In Redis: the metadata that modules have attached to the next key. */
   keyMetadata: 243,
   /** In Valkey: a slot migration into the server that has not finished. */

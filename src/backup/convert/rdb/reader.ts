@@ -2,8 +2,8 @@
  * Parses an RDB file of Redis or Valkey into records, from chunks of any size. The types and opcodes in the file
  * determine whether it is supported, not its version. The input is untrusted: time and memory
  * are bounded by the bytes received (and by what compressed strings can expand to), never by a length that the file
- * merely declares. The reader buffers the current value, or only one element of a hash, set or sorted set whose
- * elements are stored individually.
+ * merely declares. The reader buffers the hash templates and the current value, or only one element of a hash, set or
+ * sorted set whose elements are stored individually.
  *
  * When it throws, including for a wrong checksum at the end, some records may already have been passed to the visitor.
  * The caller must discard them.
@@ -31,6 +31,7 @@ import {
   isValkey,
   typeOf,
 } from '#storage/rdb/dialect.ts';
+import { MAX_TEMPLATE_BYTES } from '#storage/rdb/hash-templates.ts';
 import { hasCodec } from '#storage/rdb/modules/codecs.ts';
 import { readModuleType, skipKeyMetadata, skipModuleItem } from '#storage/rdb/modules/framing.ts';
 import { Piece } from '#storage/rdb/piece.ts';
@@ -53,6 +54,8 @@ const FIRST_CHECKSUM_VERSION = 5;
 const REMOVE_KEY =
   'on the source server or a copy of it, delete such keys or store their data in another way, then create a new RDB file';
 
+const COPY_KEYS = 'copy the keys from the running server with a client instead';
+
 /** The maximum number of bytes that are used from the value of an auxiliary field. */
 const MAX_AUX_VALUE_BYTES = 40;
 
@@ -70,6 +73,8 @@ export interface RdbTarget {
    * Shifts expiry times so that each TTL at `nowMs` equals the TTL when the file was created, if that time is known.
    */
   readonly shifts?: boolean;
+  /** Pauses parsing while it returns true. With hash templates, a small chunk can yield any amount of data. */
+  readonly isFull?: () => boolean;
 }
 
 export class RdbReader {
@@ -85,6 +90,7 @@ export class RdbReader {
   #mark = 0;
   /** Parsing resumes only when the end of the input reaches this position. */
   #resumeAt = 0;
+  #isPaused = false;
   #error: unknown = null;
 
   // The summary of the file so far.
@@ -130,7 +136,17 @@ export class RdbReader {
     const before = this.#input.at;
     window.add(bytes);
     this.#resumeAt += this.#input.at - before;
-    if (this.#input.end >= this.#resumeAt) this.#read();
+    if (this.#input.end >= this.#resumeAt) this.resume();
+  }
+
+  /** True if the target became full before all received bytes were parsed. */
+  get isPaused(): boolean {
+    return this.#isPaused;
+  }
+
+  /** Parses the received bytes until the target is full. */
+  resume(): void {
+    this.#read(this.#target.isFull);
   }
 
   /** Signals the end of the file and returns its summary. Throws if the file is incomplete. */
@@ -161,10 +177,13 @@ export class RdbReader {
     };
   }
 
-  #read(): void {
+  #read(isFull?: () => boolean): void {
     const input = this.#input;
+    this.#isPaused = false;
     try {
       while (input.at < input.end) {
+        this.#isPaused = isFull?.() === true;
+        if (this.#isPaused) break;
         this.#mark = input.at;
         this.#step();
       }
@@ -305,13 +324,21 @@ export class RdbReader {
         this.#stage = this.#version < FIRST_CHECKSUM_VERSION ? 'done' : 'checksum';
         return;
       default:
-        ensure(isNewer(this.#version), `unknown opcode ${code}`);
-        this.#fail(
-          this.#mark,
-          `${describeNewerOpcode(code, this.#version)} is not supported`,
-          'copy the keys from the running server with a client instead',
-        );
+        if (code === OPCODE.hashTemplate && !isValkey(this.#version)) this.#template();
+        else this.#refuseOpcode(code);
     }
+  }
+
+  #template(): void {
+    if (this.#collections.defineTemplate()) return;
+    const what = `the hash templates exceed ${MAX_TEMPLATE_BYTES / 2 ** 20} MiB`;
+    this.#fail(this.#mark, what, COPY_KEYS);
+  }
+
+  #refuseOpcode(code: number): never {
+    ensure(isNewer(this.#version), `unknown opcode ${code}`);
+    const what = `${describeNewerOpcode(code, this.#version)} is not supported`;
+    this.#fail(this.#mark, what, COPY_KEYS);
   }
 
   /** The file has only some of the keys of the migrating slots, and the other server's file has them too. */

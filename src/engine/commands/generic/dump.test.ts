@@ -167,9 +167,7 @@ test.each([
   [7, 9, 'a module value'],
   [28, 14, 'a Redis array'],
   [243, 14, 'a value with module metadata'],
-  [29, 15, 'a hash with a Redis 8.10 template'],
-  [31, 15, 'a hash with a Redis 8.10 template'],
-  [33, 15, 'a value of type 33 of Redis RDB version 15'],
+  [33, 17, 'a value of type 33 of Redis RDB version 17'],
   [24, 81, 'a value of type 24 of Valkey RDB version 81'],
 ])('RESTORE names the unsupported type %i of version %i', (type, version, what) => {
   const reply = new Engine().call('RESTORE', 'k', '0', payloadOf(type, version, [string('a')]));

@@ -242,7 +242,7 @@ export function sealed(body: Uint8Array): Uint8Array {
   return out.copy();
 }
 
-const length =
+export const length =
   (count: number): Put =>
   (out) =>
     putLength(out, count);
@@ -265,7 +265,7 @@ const binaryScore =
 export type Pairs = readonly (readonly [string, string])[];
 
 const strings = (texts: readonly string[]): Put[] => texts.map((text) => string(text));
-const row = (bytes: Uint8Array): Put => string(latin1(bytes));
+export const row = (bytes: Uint8Array): Put => string(latin1(bytes));
 
 /** Splits a list into nodes. */
 function nodes(texts: readonly string[], random: Prng): string[][] {

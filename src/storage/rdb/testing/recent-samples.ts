@@ -1,6 +1,6 @@
 /**
- * DUMP payloads in the encodings of Redis 7.4 to 8.8 and Valkey 9, for tests that run without those servers. In each
- * hash, the field `a` has the value 1 and expires at 4e12 ms, and the field `b` has the value 2 and does not expire.
+ * DUMP payloads in the encodings of Redis 7.4 to 8.10 and Valkey 9, for tests that run without those servers. In each
+ * hash, the field `a` has the value 1 and the field `b` the value 2. If the encoding has times, `a` expires at 4e12 ms.
  */
 import { type Sample, sealed } from './forms.ts';
 
@@ -22,6 +22,8 @@ export const RECENT_SAMPLES = {
   candidateListpackHash: sample(12, `17 ${LISTPACK}`),
   candidateTableHash: sample(12, '16 02 81000003a352944000 0161 0131 00 0162 0132'),
   valkeyHash: sample(80, `16 02 0161 c001 ${TIME} 0162 c002 ffffffffffffffff`),
+  listpackTemplate: sample(15, '1d 01 02 0161 0162 0d 0d000000 0300 0001 0101 0201 ff'),
+  arrayTemplate: sample(15, '1f 00 0d 0d000000 0200 816102 816202 ff c001 c002'),
   idempotentStream4: sample(13, `1a ${IDEMPOTENT}`),
   idempotentStream5: sample(14, `1b ${IDEMPOTENT}`),
   /** The group `g` has two pending entries. The consumer `c` owns 2-1, and XNACK released 1-1. */
