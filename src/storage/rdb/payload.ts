@@ -15,6 +15,8 @@ import { RDB_TYPE } from './value-types.ts';
 
 /** The RDB version of Redis 4.0. A server rejects a payload whose version is higher than its own. */
 const WRITTEN_VERSION = 8;
+/** From this version on, Redis may write zero instead of the checksum, as it does to replicate HIMPORT. */
+const FIRST_OPTIONAL_CHECKSUM_VERSION = 15;
 const VERSION_BYTES = 2;
 export const FOOTER_BYTES = 10;
 /** Since Redis 8.6, this opcode precedes a value to which modules have attached metadata. */
@@ -38,11 +40,14 @@ export function isPayload(bytes: Uint8Array, start: number, end: number): boolea
   const view = viewOf(bytes);
   if (footer < start) return false;
   const checksum = footer + VERSION_BYTES;
+  const version = view.getUint16(footer, true);
+  const low = view.getInt32(checksum, true);
+  const high = view.getInt32(checksum + 4, true);
+  const isOptional = version >= FIRST_OPTIONAL_CHECKSUM_VERSION && !isValkey(version);
+  if (isOptional && low === 0 && high === 0) return true;
   const crc = new Crc64();
   crc.add(bytes, start, checksum);
-  return (
-    view.getInt32(checksum, true) === crc.low && view.getInt32(checksum + 4, true) === crc.high
-  );
+  return low === crc.low && high === crc.high;
 }
 
 /**

@@ -181,6 +181,20 @@ test('RESTORE accepts a known type of any version', () => {
   }
 });
 
+test.each([
+  [0, false],
+  [14, false],
+  [15, true],
+  [17, true],
+  [80, false],
+])('RESTORE accepts a zero checksum in version %i: %s', (version, isAccepted) => {
+  const payload = payloadOf(RDB_TYPE.string, version, [string('v')]).fill(0, -8);
+  const restore = (): boolean => new Engine().call('RESTORE', 'k', '0', payload) === '+OK\r\n';
+  expect(restore()).toBe(isAccepted);
+  payload[payload.length - 1] = 1;
+  expect(restore()).toBe(false);
+});
+
 test('the recent stream and hash encodings are restored, replicated and undone', () => {
   for (const [name, { payload }] of Object.entries(RECENT_SAMPLES)) {
     const engine = new Engine();
