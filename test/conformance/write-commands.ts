@@ -58,4 +58,5 @@ export const NEWER_WRITES = split(`
   MSET b1 holdfast b2 redis b3 valkey-server; BITOP DIFF bd b1 b2 b3; BITOP DIFF bd2 b3 b2 none; BITOP DIFF1 be b2 b1 b3
   BITOP DIFF1 be2 none b1; BITOP ANDOR bf b1 b2 b3; BITOP ANDOR bf2 b3 b2; BITOP ONE bg b1 b2 b3 none b1; BITOP ONE b1 b1 b2
   ZADD c1 7 x 8 y; SADD c2 x z; ZADD c3 5 x 6 y 9 z; ZUNIONSTORE cu 3 c1 c2 c3 WEIGHTS 2 3 5 AGGREGATE COUNT
-  ZINTERSTORE ci 3 c1 c2 c3 WEIGHTS 2 3 5 AGGREGATE COUNT`);
+  ZINTERSTORE ci 3 c1 c2 c3 WEIGHTS 2 3 5 AGGREGATE COUNT
+  RPUSH nl a b c d e; LMOVEM nl nm LEFT RIGHT COUNT 2 OBO; BLMOVEM nl nm RIGHT LEFT 0.01 EXACTLY 2 BULK`);

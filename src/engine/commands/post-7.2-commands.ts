@@ -14,6 +14,7 @@ import { hpersist } from './hash/hpersist.ts';
 import { hscanWithNoValues } from './hash/hscan.ts';
 import { hsetex } from './hash/hsetex.ts';
 import { hexpiretime, hpexpiretime, hpttl, httl } from './hash/httl.ts';
+import { blmovem, lmovem } from './list/lmovem.ts';
 import { laterScript } from './scripting/script.ts';
 import { hotkeys } from './server/hot-keys/hotkeys.ts';
 import { zscanWithNoScores } from './sorted-set/zscan.ts';
@@ -44,6 +45,8 @@ export const POST_7_2_COMMANDS: readonly CommandSpec[] = [
   delex,
   digest,
   increx,
+  lmovem,
+  blmovem,
   xackdel,
   xaddWithPolicies,
   xdelex,

@@ -39,6 +39,8 @@ const EXCEEDING = [
   'BLMPOP 0 1 list LEFT',
   'LMOVE list other LEFT LEFT',
   'BRPOPLPUSH list other 0',
+  'LMOVEM list other LEFT LEFT COUNT 2 BULK',
+  'BLMOVEM list list RIGHT LEFT 0 EXACTLY 2 OBO',
   'SPOP set',
   'SPOP set 1',
   'SUNIONSTORE other set',

@@ -425,7 +425,7 @@ export const LATER_COMMANDS = `
 hotkeys hotkeys|get hotkeys|help hotkeys|reset hotkeys|start hotkeys|stop
 client|capa cluster|slot-stats delex delifeq digest hexpire hexpireat hexpiretime hgetdel hgetex hpersist hpexpire
 hpexpireat hpexpiretime hpttl hsetex httl msetex script|show xackdel xdelex
-clusterscan increx xnack`
+blmovem clusterscan increx lmovem xnack`
   .trim()
   .split(/\s/)
   .map((name) => ({ name, container: containerOf(name), categories: [] }));

@@ -3,7 +3,7 @@ import { answerWithin } from '#engine/commands/blocked-command.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { moveElement } from './move-element.ts';
 
-const SOURCE = { from: 1, end: 2, type: 'list', wakeOnDelete: false } as const;
+export const AWAITED_SOURCE = { from: 1, end: 2, type: 'list', wakeOnDelete: false } as const;
 
 /**
  * Like {@link moveElement}, but blocks until the source has an element. Argument `timeoutAt` is the timeout in seconds.
@@ -15,7 +15,7 @@ export function blockingMove(
   timeoutAt: number,
 ): void {
   const tryAnswer = (asked: CommandContext): boolean => moveElement(asked, fromHead, toHead);
-  answerWithin(context, SOURCE, timeoutAt, tryAnswer, onTimeout);
+  answerWithin(context, AWAITED_SOURCE, timeoutAt, tryAnswer, onTimeout);
 }
 
 /**
