@@ -38,7 +38,8 @@ test.each([
 test.each([
   ['7.10.0', false],
   ['8.8.9', false],
-  ['8.10.0', true],
+  ['8.10.5', false],
+  ['8.12.0', true],
   ['9.0.0', true],
   ['7.2.4\r\nvalkey_version:9.1.3', false],
   ['7.2.4\r\nvalkey_version:9.2.0', true],
@@ -47,8 +48,20 @@ test.each([
   expect(findings).toEqual(isUntested ? ['warning UntestedVersion'] : []);
 });
 
-test.each(['himport|set', 'lmovem', 'blmovem'])('a source that uses %s is refused', (name) => {
-  expect(findingsOf(INFO, name)).toEqual(['error UnsupportedWrites']);
+test.each([
+  ['himport|set', 'warning UnsupportedReads'],
+  ['lmovem', 'error EngineVersionTooOld'],
+  ['blmovem', 'error EngineVersionTooOld'],
+  ['zmove', 'error UnsupportedWrites'],
+])('a source that uses %s has the %s on engine version 7.2', (name, finding) => {
+  expect(findingsOf(INFO, name)).toEqual([finding]);
+});
+
+test('hashes with templates cause a warning, because they take more memory on the target', () => {
+  expect(findingsOf(`${INFO}hash_template_keys:0\r\n`, 'set')).toEqual([]);
+  expect(findingsOf(`${INFO}hash_template_keys:9\r\n`, 'set')).toEqual([
+    'warning SharedFieldNames',
+  ]);
 });
 
 const SLOTS = [[0, 16_383]] as const;

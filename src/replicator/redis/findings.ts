@@ -33,7 +33,7 @@ const MIB = 2 ** 20;
 const COLD_KEY_BYTES = 80;
 const MIN_BACKLOG_BYTES = 64 * MIB;
 /** The newest minor versions whose RDB files and replication streams are tested. */
-const NEWEST_VERSIONS = { redis_version: [8, 8], valkey_version: [9, 1] };
+const NEWEST_VERSIONS = { redis_version: [8, 10], valkey_version: [9, 1] };
 /** Modules that Holdfast implements, or that are part of the server. */
 const EXPECTED_MODULES = new Set(['ReJSON', 'json', 'lua', 'vectorset', 'search']);
 const BLOOM_DEFAULTS: ReadonlyMap<string, number> = new Map([
@@ -44,6 +44,8 @@ const BLOOM_DEFAULTS: ReadonlyMap<string, number> = new Map([
 /** Servers and their tools send these commands; applications do not depend on them. */
 const OPERATIONAL_COMMAND =
   /^(?:restore-asking|migrate|trimslots|ft\.internal_update|(?:cluster\||_ft\.|ft\._|search\.cluster).*)$/;
+/** The target lacks this write command, but Redis replicates it as RESTORE. */
+const REPLICATED_AS_RESTORE = 'himport|set';
 
 const error = (code: string, message: string): Finding => ({ severity: 'error', code, message });
 const warning = (code: string, message: string): Finding => ({
@@ -94,7 +96,7 @@ function* checkServer({ address, info, replicationRefusal }: InspectedShard): Ge
   if (isUntestedVersion(info)) {
     yield warning(
       'UntestedVersion',
-      `${address} is newer than the tested versions; an unknown format, such as the hash templates of Redis 8.10, stops the following`,
+      `${address} is newer than the tested versions; an unknown command or format stops the following`,
     );
   }
   if (replicationRefusal !== '') {
@@ -116,6 +118,12 @@ function* checkServer({ address, info, replicationRefusal }: InspectedShard): Ge
     yield warning(
       'CountsAsReplica',
       `${address} sets min-replicas-to-write, and counts the replicator although it can never take over; raise that setting and the count in WAIT by 1 once the cluster follows, and lower them before the replicator stops`,
+    );
+  }
+  if (info.number('hash_template_keys') > 0) {
+    yield warning(
+      'SharedFieldNames',
+      `${info.number('hash_template_keys')} hashes of ${address} share their field names in templates; allow more memory on the target, which stores the names for each key`,
     );
   }
   const modules = info
@@ -216,7 +224,7 @@ function* checkCommands(
         !OPERATIONAL_COMMAND.test(name),
     );
   const groups = Map.groupBy(missing, ({ name, flags }) => {
-    if (!flags.includes('write')) return 'UnsupportedReads';
+    if (!flags.includes('write') || name === REPLICATED_AS_RESTORE) return 'UnsupportedReads';
     if (newest.byName(name) !== undefined) return 'EngineVersionTooOld';
     return flags.includes('module') ? 'ModulesInUse' : 'UnsupportedWrites';
   });
