@@ -51,7 +51,7 @@ export const GATE: Level = {
       name: 'conformance',
       budgetMinutes: 2,
       tier: 'system',
-      files: filesIn('conformance', 'redis', 'scripts'),
+      files: filesIn('conformance', 'redis', 'scripts', 'redis-8.10/recording'),
     },
     {
       name: 'simulation',
