@@ -12,7 +12,7 @@ import { Listpack } from './encodings/listpack.ts';
 import { Ziplist } from './encodings/ziplist.ts';
 import { Zipmap } from './encodings/zipmap.ts';
 import { ExpiringRow } from './expiring-row.ts';
-import { HashTemplates } from './hash-templates.ts';
+import { HashTemplates } from './encodings/hash-templates.ts';
 import type { RdbInput } from './input.ts';
 import { ListpackQuicklist, ZiplistQuicklist } from './lists.ts';
 import type { ModuleName } from './modules/codecs.ts';

@@ -4,7 +4,7 @@ import { loadRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { sumOfSlots } from '#backup/convert/memory-estimate.ts';
 import { latin1 } from '#base/bytes.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
-import { MAX_TEMPLATE_BYTES } from '#storage/rdb/hash-templates.ts';
+import { MAX_TEMPLATE_BYTES } from '#storage/rdb/encodings/hash-templates.ts';
 import { length, listpack, payloadOf, row, string } from '#storage/rdb/testing/forms.ts';
 import { RDB_TYPE } from '#storage/rdb/value-types.ts';
 import { importRdb, planImport } from './import.ts';

@@ -31,7 +31,7 @@ import {
   isValkey,
   typeOf,
 } from '#storage/rdb/dialect.ts';
-import { MAX_TEMPLATE_BYTES } from '#storage/rdb/hash-templates.ts';
+import { MAX_TEMPLATE_BYTES } from '#storage/rdb/encodings/hash-templates.ts';
 import { hasCodec } from '#storage/rdb/modules/codecs.ts';
 import { readModuleType, skipKeyMetadata, skipModuleItem } from '#storage/rdb/modules/framing.ts';
 import { Piece } from '#storage/rdb/piece.ts';

@@ -5,12 +5,12 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, compareBytes, latin1 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
-import { ensure } from './damage.ts';
-import { Listpack } from './encodings/listpack.ts';
-import { RdbInput } from './input.ts';
-import { Piece } from './piece.ts';
-import { type Row, Strings } from './row.ts';
-import { RDB_TYPE } from './value-types.ts';
+import { ensure } from '#storage/rdb/damage.ts';
+import { Listpack } from './listpack.ts';
+import { RdbInput } from '#storage/rdb/input.ts';
+import { Piece } from '#storage/rdb/piece.ts';
+import { type Row, Strings } from '#storage/rdb/row.ts';
+import { RDB_TYPE } from '#storage/rdb/value-types.ts';
 
 /** The limit on the memory for the templates of one file. */
 export const MAX_TEMPLATE_BYTES = 64 * 1024 * 1024;
