@@ -20,7 +20,7 @@ function createSource(context: SourceContext): Source {
 
 async function main(path: string, log: Logger): Promise<number> {
   const service = new ReplicatorService(path, createSource, log);
-  // A process with PID 1 ignores signals that have no handler.
+  // The replicator resumes from its positions, so it needs no shutdown and a signal is a normal exit.
   for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => process.exit(0));
   log.info({ port: await serve(service, replicatorMetrics()) }, 'listening');
   await service.run(new AbortController().signal);
