@@ -3,10 +3,12 @@ import { expect, test } from 'vitest';
 import { CommandIndex } from '#engine/commands/command-index.ts';
 import { admittedCommands } from '#engine/commands/table.ts';
 import { TestHost } from '#node/session/testing/host.ts';
+import { parseEventClasses } from '#storage/keyspace/key-events.ts';
 
 function setUp(count: number) {
   const host = new TestHost(undefined, new CommandIndex(admittedCommands(false, '7.3')));
   host.clusterMode = false;
+  host.keyspace.events.flags = parseEventClasses('EAn') ?? 0;
   const clients = Array.from({ length: count }, () => host.connect());
   return clients.map((client) => ({
     send: (line: string) => client.send(...line.split(' ')),
@@ -46,4 +48,17 @@ test('BLMOVEM in a transaction returns null and moves nothing if the list is too
   for (const line of ['RPUSH a x', 'MULTI', 'BLMOVEM a b LEFT LEFT 0 EXACTLY 2 OBO', 'LLEN a'])
     client.send(line);
   expect(client.send('EXEC')).toBe('*2\r\n*-1\r\n:1\r\n');
+});
+
+test.each([
+  ['a a LEFT RIGHT COUNT 1', 'lpop rpush'],
+  ['a a RIGHT LEFT COUNT 2', 'rpop lpush'],
+  ['a b LEFT RIGHT COUNT 1', 'new rpush lpop'],
+  ['a b RIGHT LEFT COUNT 2', 'new lpush rpop del'],
+])('LMOVEM %s OBO on a list of two elements raises %s', (operands, events) => {
+  const [client, subscriber] = setUp(2);
+  client.send('RPUSH a x y');
+  subscriber.send('PSUBSCRIBE *');
+  client.send(`LMOVEM ${operands} OBO`);
+  expect(subscriber.take().match(/(?<=__:)\w+/g)).toEqual(events.split(' '));
 });

@@ -122,12 +122,11 @@ function transfer(context: CommandContext, first: number, count: number): void {
 
 function rotate(context: CommandContext, first: number, count: number, size: number): void {
   const { args, keyspace } = context;
-  const { expiresAtMs } = keyspace;
-  // Remove first, because pushing first could briefly exceed the listpack limit.
-  keyspace.lists.removeRange(args.bytes, args.start(1), args.end(1), first, count);
+  // Remove first, because pushing first could briefly exceed the listpack limit. One element keeps the key alive.
+  const removed = Math.min(count, size - 1);
+  keyspace.lists.removeRange(args.bytes, args.start(1), args.end(1), first, removed);
   pushCopies(context);
-  if (count === size && expiresAtMs !== 0)
-    keyspace.setExpiry(args.bytes, args.start(1), args.end(1), expiresAtMs);
+  if (removed < count) keyspace.lists.pop(args.bytes, args.start(1), args.end(1), !move.toHead);
   raise(context, move.fromHead ? 'lpop' : 'rpop');
   raise(context, move.toHead ? 'lpush' : 'rpush');
 }
