@@ -1,6 +1,8 @@
 /** Checks that a copy keeps the target's data if the source loses its own, and reports what it cannot verify. */
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -13,11 +15,12 @@ import { RefusedError } from '#clients/redis/errors.ts';
 import { LocalCluster } from '#local/cluster.ts';
 import { defineClusters } from '#local/definition.ts';
 import { parseManifests } from '#local/manifest/manifest.ts';
+import { RequestDecoder } from '#protocol/resp/decoder.ts';
 import { ROOT } from '../docs/pages.ts';
 import { Relay } from './copy-faults/relay.ts';
 import { follow, startTestSource } from './following.ts';
 import { hasServer, type ServerName } from './oracles.ts';
-import { startStandalone } from './redis-server.ts';
+import { RedisConnection, startStandalone } from './redis-server.ts';
 
 vi.setConfig({ testTimeout: 180_000 });
 
@@ -234,6 +237,58 @@ test.runIf(hasServer('redis-8.8'))(
     expect(await old.admin.keys('*')).toEqual(['plain']);
   },
 );
+
+/** Presents a server as Redis 8.12, whose set members expire if their names start with `temporary`. */
+async function withExpiringMembers({ port }: Side): Promise<Endpoint> {
+  const respond = async (server: RedisConnection, words: string[]): Promise<string> => {
+    // Holdfast cannot restore the payload of such a set.
+    if (words[0] === 'DUMP') return '-ERR no payload\r\n';
+    const times = words.slice(4).map((name) => (name.startsWith('temporary') ? LATER_MS : -1));
+    if (words[0] === 'SPEXPIRETIME') return `*${times.length}\r\n:${times.join('\r\n:')}\r\n`;
+    return (await server.call(...words)).replace(/(?<=redis_version:)7\.0\.\d\d/, '8.12.0');
+  };
+  const proxy = createServer((socket) => {
+    const decoder = new RequestDecoder();
+    let queue = RedisConnection.open(port);
+    socket.on('error', () => undefined).on('close', () => void queue.then((one) => one.close()));
+    socket.on('data', (bytes: Buffer) => {
+      for (decoder.feed(bytes, 0, bytes.length); decoder.next() === 'command';) {
+        const words = Array.from({ length: decoder.args.count }, (_, i) => decoder.args.latin1(i));
+        queue = queue.then(async (server) => {
+          socket.write(await respond(server, words), 'latin1');
+          return server;
+        });
+      }
+    });
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void proxy.close());
+  return urlEndpoint(`redis://127.0.0.1:${(proxy.address() as AddressInfo).port}`);
+}
+
+test('a set with expiring members is neither copied nor reported as equal', async () => {
+  const [source, target] = await Promise.all([redis(), redis()]);
+  const endpoint = await withExpiringMembers(source);
+  const members = Array.from({ length: 3000 }, (_, i) => `m${i}`).join(' ');
+  const fill = `SADD small a temporary; SADD large ${members} temporary; SADD plain a`;
+  await run(source, fill);
+  const onWarning = vi.fn<(message: string) => void>();
+  expect(await copier({ endpoint }, target)({ onWarning })).toMatchObject({ missing: 2 });
+  expect(onWarning).toHaveBeenCalledWith(expect.stringMatching(/key "large".*SPERSIST/));
+  expect(await target.admin.keys('*')).toEqual(['plain']);
+
+  await run(target, fill);
+  for (const [a, b] of [
+    [endpoint, target.endpoint],
+    [target.endpoint, endpoint],
+  ]) {
+    const { examples } = await compareEndpoints(a, b);
+    expect(examples.map(({ kind, subject }) => `${kind} ${subject}`).toSorted()).toEqual([
+      'unknown key "large" in database 0',
+      'unknown key "small" in database 0',
+    ]);
+  }
+});
 
 test('a following cluster is refused as the source, and can be the target of a comparison', async () => {
   const source = await startTestSource({ server: 'redis-server' });

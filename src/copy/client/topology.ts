@@ -17,6 +17,8 @@ export interface Primary extends History {
   readonly captures: readonly string[] | null;
   /** True if its hashes can have expiring fields, even if it lacks the commands for them. */
   readonly canExpireFields: boolean;
+  /** True if the members of its sets can expire, as in Redis 8.12 and its release candidates. */
+  readonly canExpireMembers: boolean;
 }
 
 export interface Topology {
@@ -96,6 +98,7 @@ export function parsePrimary(endpoint: Endpoint, address: string, info: string):
       infoField(info, 'holdfast_version') !== undefined ||
       isAtLeast(infoField(info, 'redis_version'), 7, 4) ||
       isAtLeast(infoField(info, 'valkey_version'), 9, 0),
+    canExpireMembers: isAtLeast(infoField(info, 'redis_version'), 8, 11),
     databases: databases.map(([, index]) => Number(index)),
     keyCount: databases.reduce((sum, match) => sum + Number(match[2]), 0),
   };

@@ -6,7 +6,7 @@ import { ifSupported, orNull, ReplyError } from '#clients/redis/errors.ts';
 import { NoDatabaseError } from '#copy/errors.ts';
 import type { Confirm } from '#copy/guard.ts';
 import { BLOOM_FILTER, fullBytesOf } from './bloom.ts';
-import { describeHiddenExpiry, hidesFieldExpiry } from './hidden-expiry.ts';
+import { findHiddenExpiry } from './hidden-expiry.ts';
 import { JSON_DOCUMENT } from './json.ts';
 import { LIST, SORTED_SET, STRING } from './ordered.ts';
 import { STREAM } from './stream.ts';
@@ -46,7 +46,7 @@ export function transferOf(sides: Sides, key: Key, sizeBytes: number, graceMs = 
     sizeBytes,
     graceMs,
     checkLength: (bytes) => sides.target.checkLength(key, bytes),
-    hidesFieldExpiry: (side) => hidesFieldExpiry(sides[side], key),
+    findHiddenExpiry: (side, type) => findHiddenExpiry(sides, side, key, type),
   };
 }
 
@@ -87,9 +87,9 @@ export async function compareKey(transfer: Transfer): Promise<Difference | null>
     return (await isExpiring(reversed, targetType)) ? null : { kind: 'extra' };
   }
   if (type !== targetType) return { kind: 'type', detail: contrast(type, targetType) };
-  for (const side of type === 'hash' ? (['source', 'target'] as const) : []) {
-    if ((await orNull(transfer.hidesFieldExpiry(side), hasChanged)) === true)
-      return { kind: 'unknown', detail: describeHiddenExpiry(side) };
+  for (const side of ['source', 'target'] as const) {
+    const hidden = await orNull(transfer.findHiddenExpiry(side, type), hasChanged);
+    if (hidden !== null) return { kind: 'unknown', detail: hidden };
   }
   const detail = await valueDifference(transfer, type);
   const [a, b] = await readBoth(transfer, expiryOf);
@@ -141,8 +141,8 @@ export async function copyKey(transfer: Transfer, protection: Protection): Promi
   if (valueType === undefined) {
     throw new ReplyError(`the target cannot restore the type ${type}`, 'RESTORE', 'ERR');
   }
-  if (valueType === HASH && (await transfer.hidesFieldExpiry('source')))
-    throw new ReplyError(describeHiddenExpiry('source'), 'HPEXPIRETIME', 'ERR');
+  const hidden = await transfer.findHiddenExpiry('source', type);
+  if (hidden !== null) throw new ReplyError(hidden, 'RESTORE', 'ERR');
   await rebuild(transfer, valueType, atMs, protection);
 }
 

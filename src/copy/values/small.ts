@@ -6,9 +6,9 @@ import type { Client, Key, Sides } from '#copy/client/client.ts';
 import type { Command, Value } from '#clients/redis/connection.ts';
 import { Refusal } from '#clients/redis/reply-parser.ts';
 import { isUnsupported } from '#clients/redis/errors.ts';
-import { canExpireFields, hasExpiringFields } from './hidden-expiry.ts';
+import { canExpireFields, canExpireMembers, hasExpiringFields } from './hidden-expiry.ts';
 import { TYPES } from './key.ts';
-import { fieldsOf, HASH } from './unordered.ts';
+import { fieldsOf, HASH, SET } from './unordered.ts';
 import { EXPIRY_TOLERANCE_MS, isSame, type ValueType } from './value-type.ts';
 
 type Reply = Value | Refusal;
@@ -24,7 +24,9 @@ const MAX_VALUE_BYTES = 128 * 1024;
 
 /** Returns the keys that are not proven equal. */
 export async function withoutEqualSmallKeys(sides: Sides, keys: readonly Key[]): Promise<Key[]> {
-  const small = await smallKeys(sides.source, keys);
+  const omitsSets = canExpireMembers(sides.source) || canExpireMembers(sides.target);
+  const candidates = await smallKeys(sides.source, keys);
+  const small = omitsSets ? candidates.filter(({ type }) => type !== SET) : candidates;
   const [source, target] = await Promise.all(
     [sides.source, sides.target].map((client) => readValues(client, small)),
   );

@@ -11,8 +11,8 @@ export interface Transfer {
   readonly graceMs: number;
   /** Throws if the target cannot store a string of this size. */
   readonly checkLength: (bytes: number) => Promise<void>;
-  /** Returns true if the side's hash has expiring fields whose times the side cannot report. */
-  readonly hidesFieldExpiry: (side: 'source' | 'target') => Promise<boolean>;
+  /** Describes the expiry times of the side's elements that cannot be copied or compared; null if there are none. */
+  readonly findHiddenExpiry: (side: 'source' | 'target', type: string) => Promise<string | null>;
 }
 
 export interface ValueType {
