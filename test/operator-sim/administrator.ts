@@ -7,7 +7,7 @@ import { MAX_SHARDS } from './growth.ts';
 import { CLASSES, conditionOf } from './kubernetes/pods.ts';
 import { isDeleted, merged } from './kubernetes/store.ts';
 import { chance, pick, randomHex } from './platform/platform.ts';
-import { KEY_SECRET, lacksKey, isServed, shardsWithData } from './truth.ts';
+import { KEY_SECRET, lacksKey, isServed, shardsWithData, unrecognizableObjects } from './truth.ts';
 import { CLUSTER, type World, IMAGE } from './world.ts';
 
 const BACKUPS = { s3: { bucket: 'backups' } };
@@ -120,18 +120,7 @@ export class Administrator {
     const [, adoptClusterId] = /adoptClusterId to ([-\w]+)/.exec(message) ?? [];
     if (adoptClusterId !== undefined)
       this.good = merged(this.good, { storage: { adoptClusterId } });
-    // No operator could recognize an object that has lost its owner, its labels and its field managers.
-    for (const [, kind, name] of message.matchAll(/(\w+) (\S+) exists and does not belong/g)) {
-      const taken = store.get(kind, name);
-      const { labels, managedFields } = taken?.metadata ?? {};
-      if (
-        taken &&
-        !labels?.['app.kubernetes.io/managed-by'] &&
-        managedFields?.[0].manager === 'restore' &&
-        stringAt(taken, 'spec', 'volumeName') === ''
-      )
-        store.delete(taken, 'Orphan');
-    }
+    for (const taken of unrecognizableObjects(world)) store.delete(taken, 'Orphan');
     if (cluster === undefined || !isDeleted(cluster)) this.apply(this.good);
     else this.apply(merged(this.applied, { finalSnapshotName: null }));
   }

@@ -14,6 +14,7 @@ import {
   whyDoomed,
   claimOf,
   KEY_SECRET,
+  unrecognizableObjects,
 } from './truth.ts';
 import { CLUSTER, type World } from './world.ts';
 
@@ -178,6 +179,7 @@ export class Rules {
         isWhole &&
         !isPaused &&
         isDeleted(claimOf(world, doomed)) &&
+        unrecognizableObjects(world).length === 0 &&
         (!fieldAt(cluster, 'spec', 'storage', 'encryption') || store.get('Secret', KEY_SECRET)) &&
         !/Secret/.test(`${reason} ${conditionOf(cluster, 'TLSReady')?.reason}`)
       )

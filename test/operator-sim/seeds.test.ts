@@ -53,6 +53,7 @@ test.for([
   [742_468_623, 'a memory limit that fits no node is reverted while the data members are down'],
   [213_738_941, 'a cluster is recreated without the members whose claims remain'],
   [267_169_799, 'a restore job loses its labels and then becomes obsolete'],
+  [890_873_289, 'a claim is deleted while the ServiceAccount has no sign of its owner'],
   [95_497_631, 'the key Secret is deleted just before the first restart with encryption'],
 ] as const)('newer seed %i keeps the rules: %s', { timeout: 300_000 }, async ([seed]) => {
   expect(await simulate(seed)).toContain('1 seeds, 0 with violations');

@@ -3,7 +3,7 @@ import { SLOT_COUNT } from '#base/slot.ts';
 import { controllerOf, fieldAt, type KubeObject, stringAt } from '#kube/object.ts';
 import { keysOf } from './database/member.ts';
 import { count, type Disk, type Shard } from './database/shard.ts';
-import { mounted } from './kubernetes/pods.ts';
+import { conditionOf, mounted } from './kubernetes/pods.ts';
 import { CLAIM, isDeleted } from './kubernetes/store.ts';
 import type { World } from './world.ts';
 
@@ -68,4 +68,17 @@ export function keepsRunning({ store }: World, { isOpen, member }: Disk): boolea
     survives(store.get('Pod', `${member}-0`)) &&
     fieldAt(store.get('StatefulSet', member), 'spec', 'replicas') !== 0
   );
+}
+
+/** Returns the objects that `Stalled` names and that have lost their owner, labels and field managers. */
+export function unrecognizableObjects({ store, cluster }: World): KubeObject[] {
+  const { message = '' } = conditionOf(cluster, 'Stalled') ?? {};
+  return [...message.matchAll(/(\w+) (\S+) exists and does not belong/g)]
+    .flatMap(([, kind, name]) => store.get(kind, name) ?? [])
+    .filter(
+      (taken) =>
+        !taken.metadata.labels?.['app.kubernetes.io/managed-by'] &&
+        taken.metadata.managedFields?.[0].manager === 'restore' &&
+        stringAt(taken, 'spec', 'volumeName') === '',
+    );
 }
