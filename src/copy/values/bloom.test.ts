@@ -30,7 +30,7 @@ test.each([
     sizeBytes: 0,
     graceMs: 0,
     checkLength: () => Promise.resolve(),
-    hidesFieldExpiry: () => Promise.resolve(false),
+    findHiddenExpiry: () => Promise.resolve(null),
   });
   expect(difference === null).toBe(isEqual);
 });
