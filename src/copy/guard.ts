@@ -4,8 +4,12 @@
  */
 import type { Client } from './client/client.ts';
 import { TransientError } from '#clients/redis/errors.ts';
+import { infoField } from '#clients/redis/info.ts';
 import { CopyError } from './errors.ts';
 import { advance, type Losses, sampleOf } from './losses.ts';
+
+const BLESSED_KEYS_WARNING =
+  'the source protects keys from eviction with BLESS, which is not copied: unless the target has maxmemory-policy noeviction, it can evict them';
 
 /** Rejects unless the reads that have returned so far came from an intact source. */
 export type Confirm = () => Promise<void>;
@@ -55,6 +59,8 @@ export class SourceGuard {
     await new Promise(setImmediate);
     this.#next = null;
     const infos = await this.#source.verifyPrimaries();
+    if (infos.some((info) => Number(infoField(info, 'blessed_keys')) > 0))
+      this.#options.onWarning(BLESSED_KEYS_WARNING);
     this.losses = advance(this.losses, sampleOf(infos));
     this.#judge(this.losses);
   }

@@ -238,14 +238,24 @@ test.runIf(hasServer('redis-8.8'))(
   },
 );
 
-/** Presents a server as Redis 8.12, whose set members expire if their names start with `temporary`. */
-async function withExpiringMembers({ port }: Side): Promise<Endpoint> {
+/**
+ * Presents a server as Redis 8.12. Set members expire if their names start with `temporary`, and a key named `blessed`
+ * counts as protected from eviction.
+ */
+async function asRedis812({ port }: Side): Promise<Endpoint> {
   const respond = async (server: RedisConnection, words: string[]): Promise<string> => {
     // Holdfast cannot restore the payload of such a set.
     if (words[0] === 'DUMP') return '-ERR no payload\r\n';
     const times = words.slice(4).map((name) => (name.startsWith('temporary') ? LATER_MS : -1));
     if (words[0] === 'SPEXPIRETIME') return `*${times.length}\r\n:${times.join('\r\n:')}\r\n`;
-    return (await server.call(...words)).replace(/(?<=redis_version:)7\.0\.\d\d/, '8.12.0');
+    const reply = await server.call(...words);
+    if (words[0] !== 'INFO') return reply;
+    const blessed = await server.call('EXISTS', 'blessed');
+    const info = `${reply.slice(reply.indexOf('\n') + 1, -2)}blessed_keys${blessed}`.replace(
+      /(?<=redis_version:).*/,
+      '8.12.0',
+    );
+    return `$${info.length}\r\n${info}\r\n`;
   };
   const proxy = createServer((socket) => {
     const decoder = new RequestDecoder();
@@ -268,7 +278,7 @@ async function withExpiringMembers({ port }: Side): Promise<Endpoint> {
 
 test('a set with expiring members is neither copied nor reported as equal', async () => {
   const [source, target] = await Promise.all([redis(), redis()]);
-  const endpoint = await withExpiringMembers(source);
+  const endpoint = await asRedis812(source);
   const members = Array.from({ length: 3000 }, (_, i) => `m${i}`).join(' ');
   const fill = `SADD small a temporary; SADD large ${members} temporary; SADD plain a`;
   await run(source, fill);
@@ -288,6 +298,19 @@ test('a set with expiring members is neither copied nor reported as equal', asyn
       'unknown key "small" in database 0',
     ]);
   }
+});
+
+test.each([
+  ['plain', 0],
+  ['blessed', 1],
+])('a copy of a %s key gives %i warnings about BLESS', async (name, count) => {
+  const [source, target] = await Promise.all([redis(), redis()]);
+  const endpoint = await asRedis812(source);
+  await run(source, `SET ${name} 1`);
+  const onWarning = vi.fn<(message: string) => void>();
+  expect(await copier({ endpoint }, target)({ onWarning })).toMatchObject({ isComplete: true });
+  expect(onWarning.mock.calls.filter(([message]) => message.includes('BLESS'))).toHaveLength(count);
+  expect(await target.admin.get(name)).toBe('1');
 });
 
 test('a following cluster is refused as the source, and can be the target of a comparison', async () => {
