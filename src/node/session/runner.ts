@@ -280,10 +280,14 @@ export class Runner implements CommandContext {
     this.args = args;
     this.reply = reply;
     if (entry.readsWhole) this.#unit.readsWhole = true;
-    if (this.#mayLoad(session, entry)) this.#call(session, entry);
-    this.#entry = outer;
-    this.args = outerArgs;
-    this.reply = outerReply;
+    try {
+      if (this.#mayLoad(session, entry)) this.#call(session, entry);
+    } finally {
+      // If the command throws, the script is rolled back, and its error must reach the client.
+      this.#entry = outer;
+      this.args = outerArgs;
+      this.reply = outerReply;
+    }
   }
 
   /** Runs a command of a followed database as a part of the caller's unit. `entry` may be from another table. */
