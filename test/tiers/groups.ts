@@ -39,6 +39,7 @@ export const LONG_MODEL_TESTS = [
   'src/node/log/crash.test.ts',
   'src/node/log/snapshot/crash.test.ts',
   'src/node/raft/raft.fuzz.test.ts',
+  'src/node/session/scripting/full-stack.test.ts',
   'src/storage/data/hash/hash.test.ts',
   'src/storage/data/list/list.test.ts',
   'src/storage/data/sorted-set/sorted-set.test.ts',

@@ -10,6 +10,7 @@ import { copyBytes, viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { writeDouble } from '#protocol/resp/double.ts';
+import { requireStack } from './stack.ts';
 
 /** The services that scripts use outside the interpreter. */
 export interface LuaHost {
@@ -136,8 +137,10 @@ export class LuaEngine {
     this.#host = host;
     this.limitBytes = options.limitBytes;
     const imports = {
-      call: (count: number, ranges: number, protocol: number) =>
-        this.#call(count, ranges, protocol === 3 ? 3 : 2) ? 1 : 0,
+      call: (count: number, ranges: number, protocol: number, checksStack: number) => {
+        if (checksStack !== 0) requireStack();
+        return this.#call(count, ranges, protocol === 3 ? 3 : 2) ? 1 : 0;
+      },
       mayRun: (count: number, ranges: number) => {
         this.#refresh();
         return ALLOWED[host.mayRun(this.bytes, this.#ranges, ranges >> 2, count)];
@@ -150,6 +153,7 @@ export class LuaEngine {
         return CHECKS[goesOn ? 'go-on' : answer];
       },
       log: (level: number, at: number, length: number) => {
+        requireStack();
         this.#refresh();
         host.log(level, text(this.bytes, at, at + Math.min(length, MAX_LOGGED_BYTES)));
       },

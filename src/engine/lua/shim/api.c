@@ -78,7 +78,7 @@ static int run_command(lua_State *L, int raising) {
   int count = lua_gettop(L);
   const Range *arguments = collect(L, count);
   if (!arguments) return raising ? lua_error(L) : 1;
-  spend(host_call(count, arguments, current.protocol) ? CHECK_STEPS : COMMAND_STEPS);
+  spend(host_call(count, arguments, current.protocol, may_be_deep(L)) ? CHECK_STEPS : COMMAND_STEPS);
   int failed = *border.bytes == '-';
   lua_settop(L, 0);
   push_reply(L);

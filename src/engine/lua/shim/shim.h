@@ -25,9 +25,9 @@ typedef struct {
 
 /*
  * Runs a command and leaves its zero-terminated reply in the `border` buffer. Returns 1 if the shim must call
- * host_check immediately.
+ * host_check immediately. With `checks_stack`, the host first aborts the run if the stack is too full for a command.
  */
-IMPORT(call) int host_call(int count, const Range *arguments, int protocol);
+IMPORT(call) int host_call(int count, const Range *arguments, int protocol, int checks_stack);
 /* Returns 1 if the ACL allows the command, 0 if it does not, and -1 if the command is unknown. */
 IMPORT(mayRun) int host_may_run(int count, const Range *arguments);
 /* Returns GO_ON, KILL or PAUSE. */
@@ -101,6 +101,8 @@ lua_State *begin(lua_State *main, int what);
 int advance(int arguments);
 /* Makes that thread call host_check before it executes anything else. */
 void ask_first(void);
+/* False if the C stack below the code in L is known to be small. */
+int may_be_deep(lua_State *L);
 /* Cleans up after a run that ended with `status`. */
 void leave(int status);
 /* Discards the threads of a paused run. */

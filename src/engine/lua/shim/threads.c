@@ -50,6 +50,15 @@ static int can_pause(lua_State *L) { return current.running && L == chain[depth]
 
 static int can_extend_chain(lua_State *L) { return can_pause(L) && depth + 1 < MOST_LEVELS; }
 
+/*
+ * The chain and one callback above it take little stack, but an error handler (`errfunc`) can start anywhere in
+ * recursive C code. So could a finalizer, but scripts lack `newproxy` to create one.
+ */
+int may_be_deep(lua_State *L) {
+  if (can_pause(L)) return 0;
+  return L != chain[depth].thread || L->nCcalls != L->baseCcalls + 1 || L->errfunc;
+}
+
 static void interrupt(lua_State *L, lua_Debug *unused);
 
 /* From now on every line fails, so that neither a pcall nor an error handler (which hooks skip) survives the kill. */
