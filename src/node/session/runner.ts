@@ -280,14 +280,10 @@ export class Runner implements CommandContext {
     this.args = args;
     this.reply = reply;
     if (entry.readsWhole) this.#unit.readsWhole = true;
-    try {
-      if (this.#mayLoad(session, entry)) this.#call(session, entry);
-    } finally {
-      // If the command throws, the script is rolled back, and its error must reach the client.
-      this.#entry = outer;
-      this.args = outerArgs;
-      this.reply = outerReply;
-    }
+    if (this.#mayLoad(session, entry)) this.#call(session, entry);
+    this.#entry = outer;
+    this.args = outerArgs;
+    this.reply = outerReply;
   }
 
   /** Runs a command of a followed database as a part of the caller's unit. `entry` may be from another table. */
@@ -520,13 +516,11 @@ export class Runner implements CommandContext {
       reply.truncate(from);
       if (error instanceof LoadRefusedError) reply.limitError(line);
       else reply.error(line);
-    } finally {
-      // A script survives a stack overflow inside a command that it calls.
-      keyspace.admitted.end();
-      keyspace.setEffectLevel(0);
-      this.args = given;
-      this.#given = null;
     }
+    keyspace.admitted.end();
+    keyspace.setEffectLevel(0);
+    this.args = given;
+    this.#given = null;
     if (tier !== null) this.#relieve(tier, entry);
   }
 

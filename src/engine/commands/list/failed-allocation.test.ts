@@ -3,7 +3,6 @@ import { describe, expect, test, vi } from 'vitest';
 import { CommandIndex } from '#engine/commands/command-index.ts';
 import { admittedCommands } from '#engine/commands/table.ts';
 import { TestHost } from '#node/session/testing/host.ts';
-import { ERRORS } from '#protocol/resp/errors.ts';
 import { ArenaFullError } from '#storage/data/arena.ts';
 
 /** Creates the list `a`, and makes the next push fail. */
@@ -11,11 +10,10 @@ function setUp() {
   const host = new TestHost(undefined, new CommandIndex(admittedCommands(false, '7.3')));
   const client = host.connect();
   client.send('RPUSH', 'a', 'x', 'y', 'z');
-  const elements = client.send('LRANGE', 'a', 0, -1);
   vi.spyOn(host.keyspace.lists, 'push').mockImplementationOnce(() => {
     throw new ArenaFullError('no chunk is left');
   });
-  return { client, elements, persist: vi.spyOn(host.member.disk, 'persist') };
+  return { client, persist: vi.spyOn(host.member.disk, 'persist') };
 }
 
 describe.each([
@@ -27,20 +25,17 @@ describe.each([
   const words = line.split(' ');
 
   // An uncaught error ends the member, and its shard continues from the log.
-  test.each(['alone', 'in a transaction'])('%s throws before it logs or replies', (how) => {
+  test.each([
+    ['alone', [words]],
+    ['in a transaction', [['MULTI'], words, ['EXEC']]],
+    ['in redis.call', [['EVAL', 'redis.call(unpack(ARGV))', '1', 'a', ...words]]],
+    ['in redis.pcall', [['EVAL', 'pcall(redis.pcall, unpack(ARGV))', '1', 'a', ...words]]],
+  ])('%s throws before it logs or replies', (_, commands) => {
     const { client, persist } = setUp();
-    const commands = how === 'alone' ? [words] : [['MULTI'], words, ['EXEC']];
     expect(() => {
       for (const command of commands) client.send(...command);
     }).toThrow(ArenaFullError);
     expect(persist).not.toHaveBeenCalled();
     expect(client.connection.take()).toBe('');
-  });
-
-  test.each(['call', 'pcall'])('in redis.%s is rolled back', (name) => {
-    const { client, elements } = setUp();
-    const reply = client.send('EVAL', `return redis.${name}(unpack(ARGV))`, 1, 'a', ...words);
-    expect(reply).toBe(`-${ERRORS.scriptBroke}\r\n`);
-    expect(client.send('LRANGE', 'a', 0, -1)).toBe(elements);
   });
 });

@@ -116,6 +116,7 @@ export class ScriptRunner implements LuaHost {
   /** The script or one of its commands has exceeded a limit that Redis does not have. */
   #hasExceeded = false;
   #hasPublished = false;
+  #isInCommand = false;
   /** The number of pushes from earlier commands in the same EXEC. */
   #pushesBefore = 0;
   /** The state of the keyspace when the script was paused. */
@@ -295,7 +296,9 @@ export class ScriptRunner implements LuaHost {
       this.paused = false;
       outcome =
         args === null ? engine.resume() : engine.run(handle, args, firstKey, keys, reply.protocol);
-    } catch {
+    } catch (error) {
+      // No undo is reliable after half a command. As outside a script, the member exits before it logs anything.
+      if (this.#isInCommand) throw error;
       // The stack overflowed, memory ran out, or C code was aborted because it ignored a kill.
       call.discardEngine();
       this.#leftGarbage = true;
@@ -423,7 +426,9 @@ export class ScriptRunner implements LuaHost {
         ? ERRORS.notFromScript
         : this.#admission.admitCommand(session, entry, args);
     if (refusal === null) {
+      this.#isInCommand = true;
       this.#runner.callWithin(entry, args, reply);
+      this.#isInCommand = false;
       this.#hasPublished ||= entry.isAboutChannels && entry.mayReplicate;
     } else {
       this.#host.statistics.rejected[entry.id]++;
