@@ -137,10 +137,8 @@ export class LuaEngine {
     this.#host = host;
     this.limitBytes = options.limitBytes;
     const imports = {
-      call: (count: number, ranges: number, protocol: number, checksStack: number) => {
-        if (checksStack !== 0) requireStack();
-        return this.#call(count, ranges, protocol === 3 ? 3 : 2) ? 1 : 0;
-      },
+      call: (count: number, ranges: number, protocol: number) =>
+        this.#call(count, ranges, protocol === 3 ? 3 : 2) ? 1 : 0,
       mayRun: (count: number, ranges: number) => {
         this.#refresh();
         return ALLOWED[host.mayRun(this.bytes, this.#ranges, ranges >> 2, count)];
@@ -152,8 +150,8 @@ export class LuaEngine {
         this.#hasResumed = false;
         return CHECKS[goesOn ? 'go-on' : answer];
       },
+      requireStack,
       log: (level: number, at: number, length: number) => {
-        requireStack();
         this.#refresh();
         host.log(level, text(this.bytes, at, at + Math.min(length, MAX_LOGGED_BYTES)));
       },

@@ -12,7 +12,7 @@ let slots: readonly number[] | null = null;
 
 function ignore(): void {}
 
-/** Throws a RangeError unless the stack has room for a command. It is several times slower than a command. */
+/** Throws a RangeError unless the stack has room for a command. It takes far longer than most commands. */
 export function requireStack(): void {
   slots ??= Array.from({ length: RESERVED_BYTES / SLOT_BYTES }, () => 0);
   // V8 pushes each argument, and has no cheaper way to measure its stack.

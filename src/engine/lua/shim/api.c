@@ -78,7 +78,8 @@ static int run_command(lua_State *L, int raising) {
   int count = lua_gettop(L);
   const Range *arguments = collect(L, count);
   if (!arguments) return raising ? lua_error(L) : 1;
-  spend(host_call(count, arguments, current.protocol, may_be_deep(L)) ? CHECK_STEPS : COMMAND_STEPS);
+  require_stack(L);
+  spend(host_call(count, arguments, current.protocol) ? CHECK_STEPS : COMMAND_STEPS);
   int failed = *border.bytes == '-';
   lua_settop(L, 0);
   push_reply(L);
@@ -191,6 +192,7 @@ static int api_log(lua_State *L) {
   luaL_pushresult(&text);
   size_t length;
   const char *bytes = lua_tolstring(L, -1, &length);
+  require_stack(L);
   host_log(level, bytes, length);
   spend(COMMAND_STEPS);
   return 0;

@@ -25,14 +25,16 @@ typedef struct {
 
 /*
  * Runs a command and leaves its zero-terminated reply in the `border` buffer. Returns 1 if the shim must call
- * host_check immediately. With `checks_stack`, the host first aborts the run if the stack is too full for a command.
+ * host_check immediately.
  */
-IMPORT(call) int host_call(int count, const Range *arguments, int protocol, int checks_stack);
+IMPORT(call) int host_call(int count, const Range *arguments, int protocol);
 /* Returns 1 if the ACL allows the command, 0 if it does not, and -1 if the command is unknown. */
 IMPORT(mayRun) int host_may_run(int count, const Range *arguments);
 /* Returns GO_ON, KILL or PAUSE. */
 IMPORT(check) int host_check(void);
 enum { GO_ON, KILL, PAUSE };
+/* Does not return if the stack is too full for a command. It takes far longer than most commands. */
+IMPORT(requireStack) void host_require_stack(void);
 IMPORT(log) void host_log(int level, const char *text, size_t length);
 /* Writes the SHA-1 hash to `digits` as 40 hexadecimal digits. */
 IMPORT(sha1) void host_sha1(const char *bytes, size_t length, char *digits);
@@ -101,8 +103,8 @@ lua_State *begin(lua_State *main, int what);
 int advance(int arguments);
 /* Makes that thread call host_check before it executes anything else. */
 void ask_first(void);
-/* False if the C stack below the code in L is known to be small. */
-int may_be_deep(lua_State *L);
+/* Aborts the run if the stack is too full for a command or a log message. */
+void require_stack(lua_State *L);
 /* Cleans up after a run that ended with `status`. */
 void leave(int status);
 /* Discards the threads of a paused run. */

@@ -19,6 +19,9 @@ static inline void spend(int steps) {
   if (__builtin_expect((steps_left -= steps) <= 0, 0)) steps_spent();
 }
 
+/* The error handlers on the stack. One that fails stays counted until the run ends. */
+extern int running_handlers;
+
 /* Accounts for a call of a C function whose arguments are on the stack. */
 void spend_on_call(struct lua_State *L);
 /* Raises an error if a buffer outside Lua's heap has outgrown the memory limit. */

@@ -23,6 +23,8 @@
 #define MOST_CHECKS_AFTER_KILL 2
 /* Deeper calls nest as in standard Lua, up to its limit of 200, and cannot be paused. */
 #define MOST_LEVELS 100
+/* The chain and this many C calls above it leave enough stack for any command. */
+#define MOST_UNCHECKED_CALLS 32
 
 /* The function that started a thread of the chain. The script's own thread counts as PCALL. */
 typedef enum { PCALL, XPCALL, RESUME, WRAP } Caller;
@@ -41,6 +43,7 @@ static int pausing; /* the current yield is a pause, not a coroutine.yield */
 static int checks_after_kill;
 int killed;
 int steps_left = CHECK_STEPS;
+int running_handlers;
 
 /* ---- asking the host ---- */
 
@@ -49,15 +52,6 @@ static int is_coroutine(int level) { return chain[level].caller >= RESUME; }
 static int can_pause(lua_State *L) { return current.running && L == chain[depth].thread && L->nCcalls == L->baseCcalls; }
 
 static int can_extend_chain(lua_State *L) { return can_pause(L) && depth + 1 < MOST_LEVELS; }
-
-/*
- * The chain and one callback above it take little stack, but an error handler (`errfunc`) can start anywhere in
- * recursive C code. So could a finalizer, but scripts lack `newproxy` to create one.
- */
-int may_be_deep(lua_State *L) {
-  if (can_pause(L)) return 0;
-  return L != chain[depth].thread || L->nCcalls != L->baseCcalls + 1 || L->errfunc;
-}
 
 static void interrupt(lua_State *L, lua_Debug *unused);
 
@@ -112,6 +106,15 @@ void check_buffer(lua_State *L, size_t bytes) {
   spend(1);
 }
 
+/*
+ * An error handler can start at any depth of recursive C code. So could a finalizer, but scripts lack `newproxy` to
+ * create one. Other callbacks add little to the stack, and a coroutine continues the `nCcalls` of its caller.
+ */
+void require_stack(lua_State *L) {
+  if (can_pause(L)) return;
+  if (running_handlers > 0 || L->nCcalls > depth + MOST_UNCHECKED_CALLS) host_require_stack();
+}
+
 /* ---- the pool ---- */
 
 static lua_State *pooled_thread(lua_State *L, int level) {
@@ -142,7 +145,7 @@ void open_threads(lua_State *main) {
 lua_State *begin(lua_State *main, int what) {
   kind = what;
   depth = 0;
-  killed = checks_after_kill = 0;
+  killed = checks_after_kill = running_handlers = 0;
   return chain[0].thread = pooled_thread(main, 0);
 }
 

@@ -19,6 +19,8 @@ function aggregate(expression: string): string[] {
   return ['FT.AGGREGATE', 'i', '*', 'LOAD', '1', '@n', 'APPLY', expression, 'AS', 'x', ...stages];
 }
 
+const LONG_SUM = aggregate(`${'@n+'.repeat(511)}1`);
+
 /** The commands that recurse, with arguments at their limits. */
 const DEEP_COMMANDS = Object.entries({
   'a merge': ['JSON.MERGE', 'j', '$', DOCUMENT.replace('"a"}', '{"b":1}}')],
@@ -27,7 +29,7 @@ const DEEP_COMMANDS = Object.entries({
   'a comparison of documents': ['JSON.GET', 'j', '$[?(@ == $.a)]'],
   'a query': ['FT.SEARCH', 'i', QUERY],
   'nested functions': aggregate(nest('abs(', '@n', ')', 127)),
-  'a long sum': aggregate(`${'@n+'.repeat(511)}1`),
+  'a long sum': LONG_SUM,
 });
 
 const RECURSE = `string.find(('a'):rep(n), ('a?'):rep(n) .. '%')`;
@@ -87,18 +89,18 @@ test.each(DEEP_COMMANDS)('three quarters of the reserved stack suffice for %s', 
 });
 
 describe.each(CONTEXTS)('in %s', (_, context) => {
-  test.each([['a plain write', ['ZADD', 'z', '1', 'a', '2', 'b']], ...DEEP_COMMANDS.slice(-1)])(
-    '%s runs, or its script is rolled back',
-    (_name, words) => {
-      const { send } = start();
-      const replies = Array.from({ length: 40 }, (_unused, i) =>
-        send('EVAL', scriptIn(context), 0, 1 + 400 * i, ...words),
-      );
-      expect(new Set(replies)).toEqual(new Set([DONE, BROKE]));
-      const runs = replies.filter((reply) => reply === DONE).length;
-      expect(send('INCRBY', 'runs', 0)).toBe(`:${runs}\r\n`);
-    },
-  );
+  test.each([
+    ['a plain write', ['ZADD', 'z', '1', 'a', '2', 'b']],
+    ['a long sum', LONG_SUM],
+  ])('%s runs, or its script is rolled back', (_name, words) => {
+    const { send } = start();
+    const replies = Array.from({ length: 40 }, (_unused, i) =>
+      send('EVAL', scriptIn(context), 0, 1 + 400 * i, ...words),
+    );
+    expect(new Set(replies)).toEqual(new Set([DONE, BROKE]));
+    const runs = replies.filter((reply) => reply === DONE).length;
+    expect(send('INCRBY', 'runs', 0)).toBe(`:${runs}\r\n`);
+  });
 
   test('a command needs the reserved stack', () => {
     const { send } = start();
@@ -112,19 +114,48 @@ test.each([
   ['xpcall', 'xpcall(run, tostring)'],
   ['a comparator', 'table.sort({1, 2}, run)'],
   ['a replacement function', `string.gsub('a', 'a', run)`],
+  ['a comparator in xpcall', 'xpcall(function() table.sort({1, 2}, run) end, tostring)'],
+  ['a comparator after a handler', 'xpcall(error, tostring) table.sort({1, 2}, run)'],
+  ['pcall in a comparator', 'table.sort({1, 2}, function() pcall(run) end)'],
+  ['a generator', 'for _ in coroutine.wrap(run) do end'],
+  ['a script that logs', `redis.log(redis.LOG_DEBUG, 'x') run()`],
 ])('a command in %s avoids the cost of the check', (_, context) => {
   const { send } = start();
   const run = () => send('EVAL', scriptIn(context), 0, 1, 'PING');
   expect(withFreeStack(RESERVED_BYTES / 2, run)).toBe(DONE);
 });
 
-test('a command runs in the deepest nesting of callbacks that Lua allows', () => {
+test('a command in the deepest nesting of callbacks is checked, and has enough stack', () => {
   const context = `
     local function down(left)
       if left == 0 then run() else string.gsub('a', 'a', function() down(left - 1) end) end
     end
     down(n)`;
-  expect(start().send('EVAL', scriptIn(context), 0, 195, 'PING')).toBe(DONE);
+  const { send } = start();
+  const run = () => send('EVAL', scriptIn(context), 0, 195, 'PING');
+  expect([run(), withFreeStack(RESERVED_BYTES, run)]).toEqual([DONE, BROKE]);
+});
+
+test.each([
+  ['table.sort', 'table.sort({1, 2}, next)'],
+  ['string.gsub', `string.gsub('a', 'a', next)`],
+  ['load', 'load(next)'],
+  ['a coroutine', 'for _ in coroutine.wrap(next) do end'],
+])('calls nested in pcall and %s leave the reserved stack at every depth', (_, nesting) => {
+  const context = `
+    local function down(left)
+      local isCalled = false
+      local function next()
+        if not isCalled then isCalled = true down(left - 1) end
+      end
+      if left == 0 then run() elseif left > n then pcall(next) else ${nesting} end
+    end
+    down(98 + n)`;
+  const { send } = start();
+  for (let depth = 0; depth < 45; depth++) {
+    const reply = send('EVAL', scriptIn(context), 0, depth, ...LONG_SUM);
+    expect(reply, `depth ${depth}`).toBe(DONE);
+  }
 });
 
 test('the check still works after V8 has optimized it', () => {
@@ -136,7 +167,7 @@ test('the check still works after V8 has optimized it', () => {
 
 test('redis.log needs the reserved stack too', () => {
   const { host, send } = start();
-  const script = scriptIn(`redis.log(redis.LOG_WARNING, 'x')`);
+  const script = scriptIn(`xpcall(error, function() redis.log(redis.LOG_WARNING, 'x') end)`);
   expect(withFreeStack(RESERVED_BYTES / 2, () => send('EVAL', script, 0, 1))).toBe(BROKE);
   expect(host.logged).toEqual([]);
 });
