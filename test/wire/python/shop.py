@@ -3,7 +3,12 @@
 import os
 
 from redis.backoff import ConstantBackoff
+from redis.cluster import RedisCluster
+from redis.exceptions import BusyLoadingError
 from redis.retry import Retry
+
+# The cluster client compares exact types, so it would not retry LOADING from a member that has just restarted.
+RedisCluster.ERRORS_ALLOW_RETRY += (BusyLoadingError,)
 
 HOST, PORT = os.environ["ADDRESS"].split(":")
 USER = os.environ["USER_NAME"]
