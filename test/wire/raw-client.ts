@@ -19,9 +19,9 @@ export function encodeAll(words: readonly Word[]): Buffer {
   return Buffer.from(`*${words.length}\r\n${bulks.join('')}`, 'latin1');
 }
 
-const MARK = 'end-of-the-replies';
-const MARK_REPLY = `$${MARK.length}\r\n${MARK}\r\n`;
 const KEPT_CHARACTERS = 4096;
+
+let exchangeCount = 0;
 
 export interface Received {
   /** The first and the last few thousand characters. */
@@ -72,26 +72,31 @@ export class RawClient {
   /** Sends the requests, and reads until all are answered or the connection is closed. */
   exchange(requests: Iterable<Buffer>): Promise<Received> {
     const { socket } = this;
+    // Each mark is different, because SLOWLOG GET can return the earlier ones.
+    const mark = `end-of-${`${++exchangeCount}`.padStart(11, '0')}`;
+    const markReply = `$${mark.length}\r\n${mark}\r\n`;
     let [head, tail, bytes] = ['', '', 0];
     return new Promise((resolve) => {
       const finish = (closed: boolean): void => {
         socket.off('data', onData).off('close', onClose).pause();
-        const clean = (text: string): string => text.replace(MARK_REPLY, '').trim();
+        const clean = (text: string): string => text.replace(markReply, '').trim();
         resolve({ head: clean(head), tail: clean(tail), bytes, closed });
       };
       const onClose = (): void => finish(true);
       const onData = (chunk: Buffer): void => {
         bytes += chunk.length;
         if (head.length < KEPT_CHARACTERS) head += chunk.toString('latin1', 0, KEPT_CHARACTERS);
+        // A push can follow the mark in the same chunk.
+        const seam = tail.slice(-markReply.length) + chunk.toString('latin1', 0, markReply.length);
         tail = (tail + chunk.subarray(-KEPT_CHARACTERS).toString('latin1')).slice(-KEPT_CHARACTERS);
-        if (tail.endsWith(MARK_REPLY)) finish(false);
+        if (seam.includes(markReply) || chunk.includes(markReply)) finish(false);
       };
       if (socket.destroyed) {
         finish(true);
         return;
       }
       socket.on('data', onData).on('close', onClose).resume();
-      void this.#sendWithMark(requests);
+      void this.#sendWithMark(requests, mark);
     });
   }
 
@@ -106,8 +111,8 @@ export class RawClient {
     }
   }
 
-  async #sendWithMark(requests: Iterable<Buffer>): Promise<void> {
+  async #sendWithMark(requests: Iterable<Buffer>, mark: string): Promise<void> {
     await this.send(requests);
-    if (this.socket.writable) this.socket.write(encode('ECHO', MARK));
+    if (this.socket.writable) this.socket.write(encode('ECHO', mark));
   }
 }
