@@ -71,7 +71,8 @@ export class Holdfast implements System, Administration {
   /** The shards that have lost no volume since the last recovery. */
   #intact = new Set<string>();
   #desired: Desired;
-  #hasScaledIn = false;
+  /** Includes the requests that a later scale-out cancelled. */
+  #scaleInCount = 0;
 
   constructor(given: HoldfastOptions) {
     const { folder, timeline, options, programs } = given;
@@ -189,6 +190,7 @@ export class Holdfast implements System, Administration {
 
   async reshard(): Promise<string> {
     const numShards = this.#desired.numShards === 2 ? 3 : 2;
+    if (numShards < this.#desired.numShards) this.#scaleInCount++;
     await this.#apply({ numShards });
     return `to ${numShards} shards`;
   }
@@ -264,7 +266,6 @@ export class Holdfast implements System, Administration {
     const { timeline } = this.#options;
     this.#members.onEvent(cluster, event);
     if (event.type === 'gone') this.#intact.delete(event.name.replace(/-\d+$/, ''));
-    this.#hasScaledIn ||= event.type === 'retired';
     // No fault damages synced data, or lasts long enough for the liveness probe.
     if (['blocked', 'damaged', 'stuck', 'disk-gone'].includes(event.type)) {
       timeline.violation(`${cluster.name}: ${JSON.stringify(event)}`);
@@ -287,7 +288,7 @@ export class Holdfast implements System, Administration {
   /** The workloads' data keeps growing, so the size checks may refuse any scale-in but the first. */
   async #revertRefusedScaleIn(): Promise<void> {
     const isTooLarge = this.#main.observation?.refused.includes('cannot spill') === true;
-    if (!isTooLarge || !this.#hasScaledIn || this.#desired.numShards !== 2) return;
+    if (!isTooLarge || this.#scaleInCount < 2 || this.#desired.numShards !== 2) return;
     this.#options.timeline.log(`reverting a refused scale-in, ${await this.reshard()}`);
   }
 
