@@ -25,8 +25,17 @@ export function commitOf(revision: string): string | null {
   }
 }
 
-/** Builds `commit` in `folder`, with this checkout's Node, packages and WebAssembly programs. */
-export function buildBaseline(commit: string, folder: string): Baseline {
+/**
+ * Builds `commit` in `folder`, with this checkout's Node and packages.
+ *
+ * @param runsScripts false saves a minute on a new machine. The member then gets this checkout's Lua interpreter, and
+ * may exit at its first script.
+ */
+export function buildBaseline(
+  commit: string,
+  folder: string,
+  { runsScripts = true }: { readonly runsScripts?: boolean } = {},
+): Baseline {
   mkdirSync(folder, { recursive: true });
   const archive = join(folder, 'source.tar');
   execFileSync('git', ['archive', '--output', archive, commit], { cwd: ROOT });
@@ -36,6 +45,9 @@ export function buildBaseline(commit: string, folder: string): Baseline {
   const home = existsSync(join(folder, 'src/engine')) ? 'src/engine' : 'src/node';
   for (const path of WASM_PROGRAMS)
     cpSync(join(ROOT, 'src/engine', path), join(folder, home, path));
+  // The commit's own build replaces the copies whose checksums differ from those that it requires.
+  const wasmBuild = join(folder, 'tools/build/wasm/main.ts');
+  if (runsScripts && existsSync(wasmBuild)) execFileSync(process.execPath, [wasmBuild]);
   const nativeBuild = join(folder, 'tools/build/native/main.ts');
   if (existsSync(nativeBuild)) execFileSync(process.execPath, [nativeBuild]);
   const bundler = join(ROOT, 'node_modules/.bin/rolldown');

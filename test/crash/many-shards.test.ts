@@ -207,10 +207,9 @@ test.runIf(commitOf(PREVIOUS_RELEASE) !== null)(
   `shards that include members of ${PREVIOUS_RELEASE} do so too`,
   async () => {
     const directory = temporaryFolder();
-    const released = buildBaseline(
-      PREVIOUS_RELEASE,
-      join(directory, PREVIOUS_RELEASE),
-    ).memberProgram;
+    const released = buildBaseline(PREVIOUS_RELEASE, join(directory, PREVIOUS_RELEASE), {
+      runsScripts: false,
+    }).memberProgram;
     const dispatcher = join(directory, 'member.mjs');
     writeFileSync(
       dispatcher,

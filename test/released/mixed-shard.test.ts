@@ -37,7 +37,9 @@ function writeDispatcher(releasedProgram: string): string {
 test.runIf(HAS_NATIVE_MODULE && commitOf(PREVIOUS_RELEASE) !== null)(
   `each of the three becomes the primary and is killed under load, with TLS (seed ${SEED})`,
   async () => {
-    const released = buildBaseline(PREVIOUS_RELEASE, join(directory, PREVIOUS_RELEASE));
+    const released = buildBaseline(PREVIOUS_RELEASE, join(directory, PREVIOUS_RELEASE), {
+      runsScripts: false,
+    });
     const memberProgram = writeDispatcher(released.memberProgram);
     const options = { seed: SEED, numReplicasPerShard: 2, tlsEnabled: true, memberProgram };
     const killed: string[] = [];
