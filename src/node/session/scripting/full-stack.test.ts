@@ -175,3 +175,23 @@ test('redis.log needs the reserved stack too', () => {
 test('a script cannot create a finalizer, which could run at any depth without the check', () => {
   expect(start().send('EVAL', 'return newproxy(true)', 0)).toContain('nonexistent global');
 });
+
+test('a full stack rolls back only its script in a transaction', () => {
+  const { send } = start();
+  send('MULTI');
+  send('INCR', 'runs');
+  send('EVAL', scriptIn(RECURSE), 0, 200_000);
+  send('INCR', 'runs');
+  expect(send('EXEC')).toBe(`*3\r\n:1\r\n${BROKE}:2\r\n`);
+});
+
+test('a full stack resets the variables of function libraries', () => {
+  const { send } = start();
+  const library = `#!lua name=counter
+    local calls, n = 0, 200000
+    redis.register_function('count', function() calls = calls + 1 return calls end)
+    redis.register_function('recurse', function() ${RECURSE} end)`;
+  send('FUNCTION', 'LOAD', library);
+  const replies = ['count', 'count', 'recurse', 'count'].map((name) => send('FCALL', name, 0));
+  expect(replies).toEqual([':1\r\n', ':2\r\n', BROKE, ':1\r\n']);
+});
