@@ -21,7 +21,7 @@
 import { totalmem } from 'node:os';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { collectGarbage, shrinkHeap } from '#service/gc/collect.ts';
-import { measureResidentBytes } from '#node/admin/resident.ts';
+import { measureWithFixedFiles } from '#node/admin/resident.ts';
 
 const MIB = 1024 * 1024;
 /** Collections begin this far below the limit, or at three quarters of a small limit. */
@@ -45,7 +45,9 @@ const LONGEST_REPEAT_MS = 16_000;
 const SMALL_MEMBER_BYTES = 1024 * MIB;
 const SMALL_YOUNG_BYTES = 12 * MIB;
 const OVERSIZED_YOUNG_BYTES = 30 * MIB;
-/** The part of the resident size that is mapped program files, which the kernel can drop. It is about 50 MiB. */
+/** Mapped program files always count with their size in a new member, however many pages the kernel has dropped. */
+const PROGRAM_BYTES = 56 * MIB;
+/** The part of the program files that counts as free memory, because a member can run without it. */
 const RECLAIMABLE_BYTES = 40 * MIB;
 /** Reading the resident size takes a system call. */
 const CHECK_EVERY_MS = 5;
@@ -87,7 +89,7 @@ export class GcMonitor {
     memoryLimitBytes: number,
     trim: () => void,
     collect = collectGarbage,
-    residentBytes = measureResidentBytes,
+    residentBytes = (): number => measureWithFixedFiles(PROGRAM_BYTES),
     shrink = shrinkHeap,
   ) {
     this.#residentBytes = residentBytes;
