@@ -246,6 +246,11 @@ export const LOADS: readonly Load[] = [
     bystanders: 'subscribers',
     commands: (size) => repeat(size / 100_000, () => ['PUBLISH', 'news', { bytes: 100_000 }]),
   },
+  {
+    ...script("string.find(('a'):rep(size), ('a?'):rep(size))"),
+    rows: ['Stack of a script'],
+    limit: 10_000,
+  },
 ];
 
 /** The rows that a fault or a clock reaches, and no load. test/crash and the unit tests cover them. */
