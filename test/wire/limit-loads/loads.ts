@@ -248,6 +248,8 @@ export const LOADS: readonly Load[] = [
   },
   {
     ...script("string.find(('a'):rep(size), ('a?'):rep(size))"),
+    // Like an error of Lua, this limit does not abort a transaction. full-stack.test.ts covers that.
+    forms: ['pipeline'],
     rows: ['Stack of a script'],
     limit: 10_000,
   },
