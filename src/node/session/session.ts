@@ -489,7 +489,9 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
       this.cutOff();
     else host.awaitTurn(this);
     // EXEC will fail. If the queue were kept, it would make each later command wait for memory again.
-    if (decoder.isSkipping && this.transaction.open) this.transaction.abort();
+    const dropsQueue =
+      decoder.isSkipping || (this.transaction.broken && host.clientMemory.isInputTight);
+    if (dropsQueue && this.transaction.open) this.transaction.abort();
     if (host.clientMemory.isInputTight) decoder.trim(0);
     else if (this.input.stopped) decoder.trim();
     this.memory.measure();

@@ -369,8 +369,9 @@ test(`a request within its limit gets OOM if memory stays short (SEED=${SEED})`,
   }
 });
 
-test(`a transaction waits for free memory only once (SEED=${SEED})`, () => {
-  const random = new Prng(SEED);
+// With the fixed seed, an unknown command arrives just after the wait.
+test.each([SEED, 525_639_188])('a transaction waits for memory only once (SEED=%i)', (seed) => {
+  const random = new Prng(seed);
   for (let round = 0; round < 6; round++) {
     const host = new TestHost();
     const { clientMemory } = host.serving;
