@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { latin1, utf8 } from '#base/bytes.ts';
+import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
 import { ReplyWriter } from './reply.ts';
 
 function written(protocol: 2 | 3, write: (reply: ReplyWriter) => void): string {
@@ -130,3 +132,24 @@ test.each([10, 20, 33, 42])(
     expect(writer.maxBytes - writer.length).toBeLessThan(element.length);
   },
 );
+
+test(`moving a tail keeps both contents, and a large tail is not copied (SEED=${SEED})`, () => {
+  const random = new Prng(SEED);
+  const filled = (count: number): Buffer => Buffer.alloc(count, `${random.below(1e9)} `);
+  const contentOf = ({ bytes, length }: ReplyWriter) => Buffer.from(bytes.buffer, 0, length);
+  for (const tailBytes of [0, 100, 4 << 20, (4 << 20) + 1, 9 << 20]) {
+    for (const earlierBytes of [0, 1 + random.below(999), 1000, 1001]) {
+      const [front, earlier, tail] = [filled(1000), filled(earlierBytes), filled(tailBytes)];
+      const [source, target] = [new ReplyWriter(), new ReplyWriter()];
+      source.raw(Buffer.concat([front, tail]));
+      target.raw(earlier);
+      const { bytes } = source;
+      target.moveTail(source, front.length);
+      expect(target.bytes === bytes).toBe(tailBytes > 4 << 20 && earlierBytes <= front.length);
+      for (const writer of [source, target]) writer.ok();
+      const ok = utf8('+OK\r\n');
+      expect(contentOf(source).equals(Buffer.concat([front, ok]))).toBe(true);
+      expect(contentOf(target).equals(Buffer.concat([earlier, tail, ok]))).toBe(true);
+    }
+  }
+});

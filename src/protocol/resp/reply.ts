@@ -118,6 +118,24 @@ export class ReplyWriter {
     return bytes.subarray(from, length);
   }
 
+  /**
+   * Removes what `source` has written from `from` on, and appends it here. A large tail takes its buffer along, so that
+   * it never exists twice.
+   */
+  moveTail(source: ReplyWriter, from: number): void {
+    const { bytes, length } = source;
+    if (length - from <= LARGE_BYTES || this.length > from) {
+      this.raw(bytes, from, length);
+      source.truncate(from);
+      return;
+    }
+    source.takeTail(from);
+    bytes.copyWithin(this.length, from, length);
+    bytes.set(this.bytes.subarray(0, this.length));
+    this.#use(bytes);
+    this.length += length - from;
+  }
+
   /** Returns a copy of the written bytes from `start` to `end`. */
   copy(start = 0, end = this.length): Uint8Array {
     return this.bytes.slice(start, end);

@@ -164,9 +164,8 @@ export class Output {
     if (batch > WAITS_FOR_LEASE) {
       this.#moveToOwn(this.#from);
       const own = this.writer;
-      own.raw(writer.bytes, from, length);
+      own.moveTail(writer, from);
       this.#pending.add(own.length, batch);
-      writer.truncate(from);
       return;
     }
     if (batch === LEAVES_AT_ONCE && this.#onceEnd === from) this.#onceEnd = length;
