@@ -304,9 +304,11 @@ export class ClientMemory {
       this.#rationedLimitBytes = (this.#limitedBytes + this.#ceilingBytes) / 2;
   }
 
-  /** Call it at each tick. Replies do not wait during steps 4 to 7, in which clients fail to read. */
+  /** Call it at each tick. Replies do not wait during steps 4 to 7 if clients fail to read. */
   checkRetries(nowMs: number, isShort: boolean): void {
-    if (this.#isRationed || this.evictedCount > this.#checkedEvictions) this.retries.suspend(nowMs);
+    const isDraining = this.retries.checkDraining(nowMs, this.#counted);
+    const hasEvicted = this.evictedCount > this.#checkedEvictions;
+    if (hasEvicted || (this.#isRationed && !isDraining)) this.retries.suspend(nowMs);
     this.#checkedEvictions = this.evictedCount;
     this.retries.tick(nowMs, isShort, this.#bufferBytes - this.#inputBytes);
   }

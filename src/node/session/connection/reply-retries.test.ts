@@ -37,7 +37,7 @@ function shortOfMemory(unsentBytes = 6 * MIB) {
     serving.clientMemory.freeBytes = 200 * MIB;
     pass(host, 50);
   };
-  return { host, client, other, setUnsent, free };
+  return { host, reader, client, other, setUnsent, free };
 }
 
 function transact(client: TestClient, ...commands: string[][]): string {
@@ -112,6 +112,30 @@ test('the wait ends although large replies continue', () => {
   expect(client.connection.take()).toBe('');
   pass(host, 7000, reading);
   expect(client.connection.take()).toMatch(/^-ERR reply exceeds/);
+});
+
+/** Another client reads a reply of 30 MiB, whose buffer the socket frees only after the last byte. */
+function waitBesideReader(freeMib: number, mibPerSecond: number) {
+  const { host, reader, client, other, setUnsent, free } = shortOfMemory(0);
+  const connection = Object.assign(reader.connection, { memoryBytes: 30 * MIB });
+  host.serving.clientMemory.freeBytes = freeMib * MIB;
+  setUnsent(30 * MIB);
+  pass(host, 20);
+  expect(host.serving.clientMemory.isOver).toBe(freeMib < 24);
+  const reply = client.send('MGET', ...KEYS);
+  pass(host, 7000, () => setUnsent(connection.bufferedBytes - (mibPerSecond * MIB) / 100));
+  const early = reply + client.connection.take();
+  // Other commands are not held for longer, however fast the reader is.
+  expect([other.send('PING'), connection.state]).toEqual(['+PONG\r\n', 'open']);
+  connection.memoryBytes = 0;
+  free();
+  return { early: early.slice(0, 18), late: client.connection.take().slice(0, 5) };
+}
+
+test.for([20, 24.5])('with %d MiB free, a reply waits only for a fast reader', (freeMib) => {
+  for (const mibPerSecond of [2.5, 4])
+    expect(waitBesideReader(freeMib, mibPerSecond)).toEqual({ early: '', late: '*10\r\n' });
+  expect(waitBesideReader(freeMib, 0.5)).toEqual({ early: '-ERR reply exceeds', late: '' });
 });
 
 test('a command that a second run would change is refused at once', () => {

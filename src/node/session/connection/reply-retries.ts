@@ -4,11 +4,14 @@
  * All other commands continue meanwhile.
  */
 import type { CommandEntry } from '#engine/commands/command-index.ts';
+import type { MemoryShare } from './memory-share.ts';
 import type { Waiter, Waits } from './waits.ts';
 
 /** Less unsent output than this frees too little memory to wait for. */
 const LARGE_OUTPUT_BYTES = 4 * 1024 * 1024;
-/** Commands wait for this long after the large output has last changed. */
+/** Large replies are draining if their clients have read {@link LARGE_OUTPUT_BYTES} within this time. */
+const DRAIN_MS = 2000;
+/** Commands wait for this long after the large output has last changed or drained. */
 const PATIENCE_MS = 5000;
 /** The longest wait of one command, if large replies never end. */
 const MAX_WAIT_MS = 30_000;
@@ -31,6 +34,8 @@ export class ReplyRetries {
   readonly #waits: Waits;
   #outputBytes = 0;
   #changedAtMs = Number.NEGATIVE_INFINITY;
+  #progressBytes = 0;
+  #drainedAtMs = Number.NEGATIVE_INFINITY;
   #releasedAtMs = 0;
   #suspendedUntilMs = 0;
 
@@ -54,6 +59,19 @@ export class ReplyRetries {
   /** Ends all waits for a while. If clients do not read, serving each of them in turn would prolong the overload. */
   suspend(nowMs: number): void {
     this.#suspendedUntilMs = nowMs + SUSPENSION_MS;
+  }
+
+  /** Call it at each tick. Returns true if clients read the large replies fast enough to wait for their memory. */
+  checkDraining(nowMs: number, shares: readonly MemoryShare[]): boolean {
+    let progressBytes = 0;
+    for (const { countedBytes, inputBytes, user } of shares)
+      if (countedBytes - inputBytes > LARGE_OUTPUT_BYTES) progressBytes += user.progressBytes ?? 0;
+    if (Math.abs(progressBytes - this.#progressBytes) >= LARGE_OUTPUT_BYTES) {
+      this.#progressBytes = progressBytes;
+      this.#drainedAtMs = nowMs;
+      this.#changedAtMs = nowMs;
+    }
+    return nowMs - this.#drainedAtMs < DRAIN_MS;
   }
 
   /** @param isShort a limit on replies is below its guarantee. */
