@@ -22,6 +22,8 @@ const LUA_SHARE = 1 / 4;
 const REPLY_SHARE = 3 / 4;
 /** The interpreter copies a reply twice more. */
 const LUA_REPLY_SHARE = 1 / 2;
+/** A moved element is also stored and logged, so it exists four times. Other replies count 2.5 times. */
+const MOVED_REPLY_SHARE = 2.5 / 4;
 
 export interface MemoryGateHost {
   readonly keyspace: Pick<
@@ -84,6 +86,11 @@ export class MemoryGate {
   /** The largest reply to a script's command that fits in the free memory now. */
   get affordableLuaReplyBytes(): number {
     return Math.floor(this.#host.clientMemory.affordableReplyBytes * LUA_REPLY_SHARE);
+  }
+
+  /** The most that a command such as LMOVE can both store and return in the free memory now. */
+  get affordableMoveBytes(): number {
+    return Math.floor(this.#host.clientMemory.affordableReplyBytes * MOVED_REPLY_SHARE);
   }
 
   maxReplyBytes(guaranteedBytes: number): number {

@@ -74,6 +74,14 @@ export function replyIsLost({ keyspace, reply }: CommandContext): boolean {
   return reply.overflowed && !keyspace.isReplicating;
 }
 
+/** Checks that the command may store and return elements of this size. Writes an error and returns false otherwise. */
+export function mayMove({ keyspace, node, reply }: CommandContext, bytes: number): boolean {
+  const limitBytes = node.memory.affordableMoveBytes;
+  if (bytes <= limitBytes || keyspace.isReplicating) return true;
+  reply.limitError(MEMORY_ERRORS.reply(limitBytes));
+  return false;
+}
+
 /** Size of the effects on `count` elements with `bytes` of content, in the key in argument `keyAt`. */
 export function effectBytesOf(
   { args, keyspace }: Pick<CommandContext, 'args' | 'keyspace'>,

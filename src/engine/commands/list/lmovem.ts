@@ -2,7 +2,7 @@
 import { answerWithin } from '#engine/commands/blocked-command.ts';
 import { listCommand, pureToken } from '#engine/commands/define.ts';
 import { sameKey } from '#engine/commands/generic/move-key.ts';
-import { mayStore, replyIsLost } from '#engine/commands/memory-limits.ts';
+import { mayMove, mayStore, replyIsLost } from '#engine/commands/memory-limits.ts';
 import { raise, raiseShrunk } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
@@ -60,7 +60,8 @@ function moveElements(context: CommandContext, amountAt: number): boolean {
   const count = Math.min(move.count, size);
   const first = move.fromHead ? 0 : size - count;
   const last = first + count - 1;
-  if (!mayStore(context, 2, count, bytesOf(context, first, count))) return true;
+  const bytes = bytesOf(context, first, count);
+  if (!mayStore(context, 2, count, bytes) || !mayMove(context, bytes)) return true;
   const pushesLastFirst = move.keepsOrder ? move.toHead : !move.fromHead;
   // The reply has the order of the destination.
   const isReversed = pushesLastFirst !== move.toHead;

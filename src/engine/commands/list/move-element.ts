@@ -3,7 +3,7 @@ import { sameKey } from '#engine/commands/generic/move-key.ts';
 import { raise, raiseShrunk } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { findList } from './find-list.ts';
-import { replyIsLost } from '#engine/commands/memory-limits.ts';
+import { mayMove, replyIsLost } from '#engine/commands/memory-limits.ts';
 
 /**
  * Moves an element from the list in argument 1 to the list in argument 2. Returns true after writing a reply, which may
@@ -25,6 +25,7 @@ export function moveElement(context: CommandContext, fromHead: boolean, toHead: 
   const { lists, scratch } = keyspace;
   const { element, size } = lists;
   lists.seek(fromHead ? 0 : size - 1);
+  if (!mayMove(context, element.length)) return true;
   scratch.clear();
   scratch.raw(element.bytes, element.start, element.end);
   reply.bulk(scratch.bytes, 0, scratch.length);
@@ -43,6 +44,7 @@ export function moveElement(context: CommandContext, fromHead: boolean, toHead: 
     lists.pop(bytes, start, end, fromHead);
     lists.push(bytes, toStart, toEnd, toHead, scratch.bytes, 0, scratch.length);
   }
+  scratch.clear();
   raise(context, toHead ? 'lpush' : 'rpush', 2);
   raiseShrunk(context, fromHead ? 'lpop' : 'rpop');
   return true;

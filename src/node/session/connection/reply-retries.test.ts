@@ -21,7 +21,12 @@ function shortOfMemory(unsentBytes = 6 * MIB) {
   const host = new TestHost();
   host.clusterMode = false;
   const { serving } = host;
-  serving.budget = { ...serving.budget, clientBytes: 80 * MIB, replyBytes: 12 * MIB };
+  serving.budget = {
+    ...serving.budget,
+    clientBytes: 80 * MIB,
+    replyBytes: 12 * MIB,
+    valueBytes: 8 * MIB,
+  };
   const [reader, client, other] = [host.connect(), host.connect(), host.connect()];
   other.send('SET', 'mib', new Uint8Array(MIB));
   other.send('RPUSH', 'queue', 'a', 'b');
@@ -136,6 +141,27 @@ test.for([20, 24.5])('with %d MiB free, a reply waits only for a fast reader', (
   for (const mibPerSecond of [2.5, 4])
     expect(waitBesideReader(freeMib, mibPerSecond)).toEqual({ early: '', late: '*10\r\n' });
   expect(waitBesideReader(freeMib, 0.5)).toEqual({ early: '-ERR reply exceeds', late: '' });
+});
+
+test.for([
+  ['LMOVE', 'from', 'to', 'LEFT', 'LEFT'],
+  ['RPOPLPUSH', 'from', 'from'],
+  ['BLMOVE', 'from', 'to', 'LEFT', 'LEFT', '0'],
+])('%s needs more free memory than a read of the same element', (command) => {
+  for (const waits of [true, false]) {
+    const { host, client, other, free } = shortOfMemory(waits ? 6 * MIB : 0);
+    host.limits = { ...host.limits, queryBufferBytes: 16 * MIB };
+    host.connect().send('RPUSH', 'from', new Uint8Array(8 * MIB));
+    // The limit on other replies is not lowered.
+    host.serving.clientMemory.freeBytes = 31 * MIB;
+    pass(host, 20);
+    expect(other.send('LINDEX', 'from', 0).slice(0, 8)).toBe('$8388608');
+    other.handler.drained();
+    expect(client.send(...command).slice(0, 18)).toBe(waits ? '' : '-ERR reply exceeds');
+    expect(other.send('LLEN', 'from') + other.send('LLEN', 'to')).toBe(':1\r\n:0\r\n');
+    free();
+    expect(client.connection.take().slice(0, 8)).toBe(waits ? '$8388608' : '');
+  }
 });
 
 test('a command that a second run would change is refused at once', () => {
