@@ -72,6 +72,7 @@ function popMember(context: CommandContext): void {
   reply.bulk(scratch.bytes, 0, scratch.length);
   if (replyIsLost(context)) return;
   sets.remove(args.bytes, args.start(1), args.end(1), scratch.bytes, 0, scratch.length);
+  scratch.clear();
 }
 
 export const spop = setCommand({
