@@ -6,9 +6,10 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { SEED } from '#base/testing/seeds.ts';
-import { LOADS, MIB, ROWS_WITHOUT_LOAD } from './limit-loads/loads.ts';
+import { type Command, run } from './limit-loads/client.ts';
+import { LOADS, MIB, repeat, ROWS_WITHOUT_LOAD } from './limit-loads/loads.ts';
 import { fill, planRound, runRound } from './limit-loads/round.ts';
-import { startShard } from './limit-loads/shard.ts';
+import { infoOf, startShard } from './limit-loads/shard.ts';
 import { tryCgroups } from './memory-cgroups.ts';
 
 /** Ends a round that hangs. The longest one takes about a minute on two CPUs. */
@@ -74,6 +75,37 @@ describe.skipIf(cgroups === null)(`SEED=${SEED}`, { timeout: 1_500_000 }, () => 
       if (shard.restarts().some(Boolean)) break;
     }
     expect({ failures, restarts: shard.restarts() }).toEqual({ failures: [], restarts: [0, 0, 0] });
+  });
+
+  test('one write wakes many large commands on a full tiered shard', async () => {
+    const shard = await startShard({ dataTiering: { capacity: '1Gi' } });
+    await fill(shard, 300 * MIB);
+    const open = await shard.connectorTo('primary');
+    /** Returns the errors, and the number of lists that have an element afterward. */
+    const wake = async (waits: Iterable<Command>, write: Command) => {
+      const commands = [...waits];
+      const [writer, clients] = [await open(), await Array.fromAsync(commands, open)];
+      const running = clients.map(({ socket }, at) => run(socket, [commands[at]]));
+      await expect
+        .poll(() => infoOf(writer, 'clients', 'blocked_clients'), { timeout: 30_000 })
+        .toBe(clients.length);
+      const outcomes = await Promise.all([run(writer.socket, [write]), ...running]);
+      expect(shard.restarts()).toEqual([0, 0, 0]);
+      expect(outcomes.filter(({ isClosed }) => isClosed)).toEqual([]);
+      console.log(`${clients.length} woken commands: ${shard.takePeaksMib().join('/')} MiB`);
+      const lists = await writer.call('DEL', ...Array.from({ length: 201 }, (_, at) => `q${at}`));
+      shard.closeClients();
+      return { errors: outcomes.flatMap(({ errors }) => [...errors]), lists };
+    };
+    const read = () => ['XREAD', 'BLOCK', 0, 'STREAMS', 'events', '$'];
+    const move = (at: number) => ['BLMOVE', `q${at}`, `q${at + 1}`, 'LEFT', 'LEFT', 10];
+    const entry = ['XADD', 'events', '*', 'field', { bytes: MIB }];
+    expect(await wake(repeat(800, read), entry)).toEqual({ errors: [], lists: ':0' });
+    const small = await wake(repeat(200, move), ['RPUSH', 'q0', { bytes: MIB }]);
+    expect(small).toEqual({ errors: [], lists: ':1' });
+    // A woken command does not wait for free memory. Its error ends the chain and leaves the element in place.
+    const { errors, lists } = await wake(repeat(6, move), ['RPUSH', 'q0', { bytes: 30 * MIB }]);
+    expect([errors.filter((error) => !error.startsWith('ERR reply')), lists]).toEqual([[], ':1']);
   });
 
   test('a half-full member holds 5,000 idle TLS connections', async () => {

@@ -199,6 +199,10 @@ export interface Scheduler<S> {
    * too many, the host calls `runner.waker.serve` at the end of an event-loop iteration.
    */
   readonly servesWaiting: boolean;
+  /** The open batch closes when its unit ends. Blocked commands must not add to it, so they need another unit. */
+  readonly isBatchFull: boolean;
+  /** Counts the reply of a woken command as pending, because one write can cause any number of those (W9). */
+  countWokenReply(bytes: number): void;
   /**
    * Schedules the session's `release` for the end of this event-loop iteration. After that call, the session has
    * nothing in `replies`.

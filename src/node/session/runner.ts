@@ -41,7 +41,7 @@ export interface RunnerHost
     WakerHost,
     ScriptHost,
     Pick<ShardState, 'replies' | 'turnMs' | 'waits'>,
-    Pick<Scheduler<Session>, 'resumeLater' | 'servesWaiting'>,
+    Pick<Scheduler<Session>, 'resumeLater'>,
     Pick<UnitBoundaries, 'scriptPaused'> {
   readonly monitors: Monitors;
   /** All connections by their ids. */
@@ -192,7 +192,11 @@ export class Runner implements CommandContext {
       waker.serveWithin();
       this.switchTo(session, args);
     }
+    const needsNextBatch = this.keyspace.awaitedHaveChanged && this.#host.isBatchFull;
     this.#host.endUnit(awaited);
+    if (!needsNextBatch) return;
+    waker.serve();
+    this.switchTo(session, args);
   }
 
   /** Parks the command if it has failed only for lack of free memory, and has changed nothing. */

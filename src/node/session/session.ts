@@ -318,11 +318,6 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     return this.pushes === null ? 0 : this.connection.bufferedBytes;
   }
 
-  /** All clients together use more memory than they may. */
-  get clientMemoryIsOver(): boolean {
-    return this.host.clientMemory.isOver;
-  }
-
   /** The connection's own buffer has run empty. */
   drained(): void {
     this.memory.measure();

@@ -36,12 +36,15 @@ type TypeOf = (bytes: Uint8Array, length: number) => KeyType;
 
 export class WaitQueues {
   readonly #keyspace: Keyspace;
+  readonly #mayServe: () => boolean;
   readonly #waiting = new Map<Session, Waiting>();
   /** The queue of each key. Empty queues are removed. */
   readonly #queues = new Map<string, KeyQueue>();
 
-  constructor(keyspace: Keyspace) {
+  /** @param mayServe is asked before each retry. If it returns false, the remaining commands stay due. */
+  constructor(keyspace: Keyspace, mayServe: () => boolean) {
     this.#keyspace = keyspace;
+    this.#mayServe = mayServe;
   }
 
   get keyCount(): number {
@@ -132,10 +135,9 @@ export class WaitQueues {
     for (const waiting of queue.waiting) {
       if (type === 'none' && queue.wakeOnDelete === 0) break;
       if (waiting.type !== type && !waiting.wakeOnDelete) continue;
+      if (!this.#mayServe()) return 0;
       if (!retry(waiting.session)) continue;
-      // One large stream entry may be copied into the reply of every reader.
-      waiting.session.memory.measure();
-      if (--left === 0 || waiting.session.clientMemoryIsOver) return 0;
+      if (--left === 0) return 0;
       type = typeOf(scratchLatin1(key), key.length);
     }
     return left;

@@ -4,9 +4,9 @@
  *
  * A command blocked on a key is normally retried before the execution unit that changed the key ends. Its effects are
  * then in the same batch as the change that woke it, so both are committed together (rules W4 and W10 in
- * docs/internals/write-path.md). If too many commands are waiting, or the shard cannot serve them now, they are retried
- * later. The reply of a retried command waits for the hazards of its own keys, not for those of the command that woke
- * it.
+ * docs/internals/write-path.md). If that batch is full, they follow in the next one. If too many commands are waiting,
+ * or the shard cannot serve them now, they are retried later. The reply of a retried command waits for the hazards of
+ * its own keys, not for those of the command that woke it.
  */
 import type { BlockedCommand, KeyChanges } from '#engine/commands/blocked-command.ts';
 import type { CommandEntry } from '#engine/commands/command-index.ts';
@@ -28,6 +28,7 @@ import { WaitQueues } from './wait-queues.ts';
 export interface WakerHost
   extends Pick<ShardState, 'clock' | 'keyspace' | 'statistics' | 'waitsForCommit'>,
     Pick<Scheduler<Session>, 'awaitNoWake' | 'awaitTurn' | 'awaitWake' | 'resumeLater'>,
+    Pick<Scheduler<Session>, 'countWokenReply' | 'isBatchFull' | 'servesWaiting'>,
     Pick<UnitBoundaries, 'beginUnit' | 'endUnit' | 'refreshTime'> {
   readonly clientTracking: ClientTracking;
   readonly pushes: Pushes;
@@ -53,7 +54,7 @@ export class Waker {
     this.#host = host;
     this.#runner = runner;
     this.#unit = unit;
-    this.#waitQueues = new WaitQueues(host.keyspace);
+    this.#waitQueues = new WaitQueues(host.keyspace, () => host.servesWaiting);
   }
 
   /** The number of keys that commands are blocked on. */
@@ -171,14 +172,18 @@ export class Waker {
   }
 
   /**
-   * Serves, in a new unit, the commands whose keys changed while they could not be retried. See
+   * Serves, in new units, the commands whose keys changed while they could not be retried. See
    * {@link Scheduler.servesWaiting}.
    */
   serve(): void {
-    if (!this.#host.keyspace.awaitedHaveChanged) return;
-    this.#host.beginUnit();
-    this.serveWithin();
-    this.#host.endUnit(0);
+    const host = this.#host;
+    while (host.keyspace.awaitedHaveChanged && host.servesWaiting) {
+      host.beginUnit();
+      this.serveWithin();
+      const { isBatchFull } = host;
+      host.endUnit(0);
+      if (!isBatchFull) return;
+    }
   }
 
   /** Serves the commands whose keys the open unit has changed. */
@@ -218,8 +223,11 @@ export class Waker {
       : denialOf(session, entry, session.blockedArgs);
     if (refusal === null) this.#retry(session, command, entry, from, false);
     else this.#refuse(session, command, entry, from, refusal);
+    const replyBytes = this.#runner.reply.length - from;
     if (!this.#finish(session, entry, from, true)) return false;
     if (entry.isWrite) session.acknowledges = true;
+    session.memory.measure();
+    this.#host.countWokenReply(replyBytes);
     return true;
   }
 

@@ -275,6 +275,11 @@ export class ClientMemory {
     this.refresh();
   }
 
+  /** As {@link measure}, if the buffers have grown enough since the last time. It closes no connection. */
+  measureIfGrown(): void {
+    if (this.#grownBytes >= MEASURED_GROWTH_BYTES) this.measure();
+  }
+
   /** Measures whether less than `bytes` and a reserve are free. It changes nothing, so a command may be running. */
   lacksFree(bytes: number): boolean {
     return (this.measureFreeBytes?.() ?? this.freeBytes) < bytes + 2 * REQUEST_RESERVE_BYTES;
@@ -335,7 +340,7 @@ export class ClientMemory {
   }
 
   checkGrowth(): void {
-    if (this.#grownBytes >= MEASURED_GROWTH_BYTES) this.measure();
+    this.measureIfGrown();
     if (!this.isInputTight) return;
     const limitedBytes = this.#limitedBytes;
     const inputBytes = this.#inputBytes - (this.#bufferBytes - limitedBytes);

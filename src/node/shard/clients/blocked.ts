@@ -82,14 +82,15 @@ export class BlockedSessions {
     if (queue?.first === null) this.#queues.delete(queueIdOf(copies));
   }
 
-  /**
-   * Retries the commands that replica progress may have satisfied, and those that have timed out. Their replies are
-   * released in this event-loop iteration.
-   */
+  /** Retries the commands that replica progress may have satisfied. */
   poll(nowMs: number): void {
     if (this.#host.gate.pauseMode === null) this.#host.waits.release('pause');
     if (this.hasProgress && this.#queues.size > 0) this.#wakeSatisfied(nowMs);
     this.hasProgress = false;
+  }
+
+  /** Ends the commands that have timed out. */
+  expire(nowMs: number): void {
     for (;;) {
       const { first } = this.#byDeadline;
       if (first === null || nowMs < first.blockedUntilMs) return;

@@ -124,6 +124,8 @@ export class ServingHost implements ClientSide, ServingView, Clients {
   readonly #webRequestLog = new RateLimit(60_000);
   readonly #evictionLog = new RateLimit(1000);
   #loggedEvictions = 0;
+  /** The replies of the commands that were woken in this event-loop iteration. */
+  #wokenBytes = 0;
   readonly #clientTimeouts = new ClientTimeouts();
   readonly #deadlocks = new Deadlocks(({ connection }) => {
     this.statistics.queryCuts++;
@@ -347,8 +349,18 @@ export class ServingHost implements ClientSide, ServingView, Clients {
   }
 
   get servesWaiting(): boolean {
-    if (this.clientMemory.isOver) return false;
+    if (this.clientMemory.isOver || this.overloaded || this.isBatchFull) return false;
     return this.#member.state === 'replica' || this.gate.allows('blockedCommands');
+  }
+
+  get isBatchFull(): boolean {
+    return this.keyspace.effects.length >= this.#limits.maxBatchBytes;
+  }
+
+  countWokenReply(bytes: number): void {
+    this.clientMemory.measureIfGrown();
+    this.#wokenBytes += bytes;
+    if (this.pendingBytes + this.#wokenBytes > this.#limits.maxPendingBytes) this.overloaded = true;
   }
 
   replicaRead(): void {
@@ -384,8 +396,9 @@ export class ServingHost implements ClientSide, ServingView, Clients {
   }
 
   turnEnded(): void {
-    if (this.blocked.count > 0 && !this.gate.isLocked) this.#pollBlocked();
+    this.#pollBlocked();
     this.#release.turnEnded();
+    this.#wokenBytes = 0;
     this.proxying.turnEnded();
     this.replies.clear();
     if (this.#clocksRead && this.statistics.countTurn()) {
@@ -453,8 +466,12 @@ export class ServingHost implements ClientSide, ServingView, Clients {
   }
 
   #pollBlocked(): void {
+    if (this.blocked.count === 0 || this.gate.isLocked) return;
+    if (!this.#member.applier.isMidEntry) this.runner.waker.serve();
     this.blocked.poll(this.turnMs);
-    if (this.servesWaiting && !this.#member.applier.isMidEntry) this.runner.waker.serve();
+    // A command must not time out while its data is there and only memory is lacking.
+    const holdsAll = this.overloaded || this.clientMemory.isOver;
+    if (!holdsAll || !this.keyspace.awaitedHaveChanged) this.blocked.expire(this.turnMs);
   }
 
   #readClocks(): void {
@@ -475,6 +492,8 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     ) {
       this.overloaded = false;
       this.#readClocks();
+      // Blocked commands go first, because a later command could take their element.
+      this.#pollBlocked();
       for (const session of this.sessions.values()) session.resume();
       this.#ports.wake();
     }
