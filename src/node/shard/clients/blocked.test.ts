@@ -30,7 +30,12 @@ class Fixture {
     this.held = held;
     this.asked = [];
     this.blocked.hasProgress = true;
+    this.retry();
+  }
+
+  retry(): void {
     this.blocked.poll(this.host.nowMs);
+    this.blocked.expire(this.host.nowMs);
   }
 }
 
@@ -59,14 +64,14 @@ test('without replica progress, only commands that have timed out are retried', 
   gone.session.closed();
   fixture.asked = [];
   fixture.host.nowMs += 9;
-  fixture.blocked.poll(fixture.host.nowMs);
+  fixture.retry();
   expect(fixture.asked).toEqual([]);
   fixture.host.nowMs += 1;
-  fixture.blocked.poll(fixture.host.nowMs);
+  fixture.retry();
   expect(quick.connection.take()).toBe(':0\r\n');
   expect(new Set(fixture.asked)).toEqual(new Set([quick.session.lastWrite]));
   fixture.host.nowMs += 1e9;
-  fixture.blocked.poll(fixture.host.nowMs);
+  fixture.retry();
   expect(slow.connection.take()).toBe(':0\r\n');
   expect([patient.connection.take(), fixture.blocked.count]).toEqual(['', 1]);
 });
@@ -96,7 +101,7 @@ test('exactly the commands that can reply do, with random clients, replica progr
       held = held.map((batch) => batch + random.below(newest - batch));
       fixture.poll(held);
     } else {
-      fixture.blocked.poll(host.nowMs);
+      fixture.retry();
     }
     for (const [one, { write, replicas, untilMs }] of waiting) {
       const copies = held.filter((batch) => batch >= write).length;
