@@ -225,3 +225,11 @@ export function withSettledEncoding(line: Line): Line[] {
 export function withSettledExpiry(line: Line): Line[] {
   return /^dbsize$/i.test(line[0]) ? [['EXISTS', ...KEYS], line] : [line];
 }
+
+/**
+ * Valkey 8.0.1 accepts a sparse HyperLogLog with a run after its last register, and may then write. Redis and Holdfast
+ * refuse it, so only Redis is the oracle for corrupted HyperLogLogs.
+ */
+export function mayAcceptCorruption(oracle: OracleName, ours: string): boolean {
+  return oracle === 'valkey-server' && ours.startsWith('-INVALIDOBJ');
+}

@@ -3,6 +3,7 @@ import { expect } from 'vitest';
 import { isUnfinishedScan, normalize, REPLAYS, timesAgree } from './compare.ts';
 import {
   isKnownDifference,
+  mayAcceptCorruption,
   storesDifference,
   withSettledEncoding,
   withSettledExpiry,
@@ -39,9 +40,10 @@ export async function compareReplies(
   for (const line of commands.flatMap(withSettledEncoding).flatMap(withSettledExpiry)) {
     const tied = tiesOf(line, run);
     if (storesDifference(context.oracle, line) || mayStoreTie(line, tied)) continue;
+    const reply = shrunk.run(line, run);
+    if (mayAcceptCorruption(context.oracle, reply)) continue;
     lines.push(line);
     ties.push(tied);
-    const reply = shrunk.run(line, run);
     mayBeQuicklist.push(shrunk.isAskedBy(line));
     ours.push(reply);
     const replay = REPLAYS.get(line[0].toUpperCase())?.(line, parseReply(reply)) ?? null;
