@@ -120,7 +120,8 @@ async function untilInputStops(port?: number): Promise<void> {
     before = read;
     return grown;
   };
-  await expect.poll(growth, { interval: 150 }).toBeLessThan(1000);
+  // INFO can wait behind a hundred replies of 32 MiB, which take the member 12 s on two idle CPUs.
+  await expect.poll(growth, { interval: 150, timeout: 120_000 }).toBeLessThan(1000);
 }
 
 function times<T>(count: number, make: (index: number) => T): T[] {
@@ -342,7 +343,7 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
     const { client: port } = await portsOf('replica');
     await sendWithoutReading(100, () => logIn(port), encode('GET', 'large'));
     await untilInputStops();
-  });
+  }, 180_000);
 
   test('the primary releases the memory of the floods and accepts 500 connections', async () => {
     const primary = (await cluster.primaryOf('0001')) ?? '';
