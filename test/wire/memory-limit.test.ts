@@ -109,8 +109,8 @@ async function sendWithoutReading(
 }
 
 /** Returns when the member has stopped reading, because it has read everything or applies backpressure. */
-async function untilInputStops(port?: number): Promise<void> {
-  const client = await logIn(port);
+async function untilInputStops(poll?: { timeout: number }): Promise<void> {
+  const client = await logIn();
   let before = 0;
   const growth = async (): Promise<number> => {
     const read = Number(
@@ -120,8 +120,7 @@ async function untilInputStops(port?: number): Promise<void> {
     before = read;
     return grown;
   };
-  // INFO can wait behind a hundred replies of 32 MiB, which take the member 12 s on two idle CPUs.
-  await expect.poll(growth, { interval: 150, timeout: 120_000 }).toBeLessThan(1000);
+  await expect.poll(growth, { interval: 150, ...poll }).toBeLessThan(1000);
 }
 
 function times<T>(count: number, make: (index: number) => T): T[] {
@@ -342,7 +341,8 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
   test('proxied clients that never read do not disturb the replica', async () => {
     const { client: port } = await portsOf('replica');
     await sendWithoutReading(100, () => logIn(port), encode('GET', 'large'));
-    await untilInputStops();
+    // INFO can wait behind a hundred replies of 32 MiB, which take the member 12 s on two idle CPUs.
+    await untilInputStops({ timeout: 120_000 });
   }, 180_000);
 
   test('the primary releases the memory of the floods and accepts 500 connections', async () => {
