@@ -82,14 +82,14 @@ describe.skipIf(cgroups === null)(`SEED=${SEED}`, { timeout: 1_500_000 }, () => 
     await fill(shard, 300 * MIB);
     const open = await shard.connectorTo('primary');
     /** Returns the errors, and the number of lists that have an element afterward. */
-    const wake = async (waits: Iterable<Command>, write: Command) => {
+    const wake = async (waits: Iterable<Command>, ...writes: Command[]) => {
       const commands = [...waits];
       const [writer, clients] = [await open(), await Array.fromAsync(commands, open)];
       const running = clients.map(({ socket }, at) => run(socket, [commands[at]]));
       await expect
         .poll(() => infoOf(writer, 'clients', 'blocked_clients'), { timeout: 30_000 })
         .toBe(clients.length);
-      const outcomes = await Promise.all([run(writer.socket, [write]), ...running]);
+      const outcomes = await Promise.all([run(writer.socket, writes), ...running]);
       expect(shard.restarts()).toEqual([0, 0, 0]);
       expect(outcomes.filter(({ isClosed }) => isClosed)).toEqual([]);
       console.log(`${clients.length} woken commands: ${shard.takePeaksMib().join('/')} MiB`);
@@ -101,6 +101,9 @@ describe.skipIf(cgroups === null)(`SEED=${SEED}`, { timeout: 1_500_000 }, () => 
     const move = (at: number) => ['BLMOVE', `q${at}`, `q${at + 1}`, 'LEFT', 'LEFT', 10];
     const entry = ['XADD', 'events', '*', 'field', { bytes: MIB }];
     expect(await wake(repeat(800, read), entry)).toEqual({ errors: [], lists: ':0' });
+    // If the DEL overtook a reader, that reader would wait forever.
+    const deleted = await wake(repeat(400, read), entry, ['DEL', 'events']);
+    expect(deleted).toEqual({ errors: [], lists: ':0' });
     const small = await wake(repeat(200, move), ['RPUSH', 'q0', { bytes: MIB }]);
     expect(small).toEqual({ errors: [], lists: ':1' });
     // A woken command does not wait for free memory. Its error ends the chain and leaves the element in place.

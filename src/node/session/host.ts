@@ -94,8 +94,8 @@ export interface WriteRules {
   readonly isLocked: boolean;
   /** The mode of the current CLIENT PAUSE; null if there is none. */
   readonly pauseMode: 'write' | 'all' | null;
-  /** Whether this change of the stored scripts may be logged now. */
-  allows(writer: 'scriptFlush' | 'scriptLoad'): boolean;
+  /** Whether this writer may change the keyspace or the stored scripts now. */
+  allows(writer: 'blockedCommands' | 'scriptFlush' | 'scriptLoad'): boolean;
   /** Returns null if the session may run a write command now. */
   admitWrite(session: Writing): Denial | null;
   /** Whether writes to this slot, or to all keys (-1), must wait for a slot migration. A script cannot wait. */

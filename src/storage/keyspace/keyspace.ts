@@ -521,6 +521,11 @@ export class Keyspace extends KeyspaceCore {
     return this.watches.anyChanged;
   }
 
+  /** The same for one Latin-1 key. */
+  hasAwaitedChanged(key: string): boolean {
+    return this.watches.hasChanged(key);
+  }
+
   /**
    * Returns the awaited key that changed first, if any. It remains first until {@link acknowledgeChanged} is called.
    */

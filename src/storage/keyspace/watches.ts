@@ -165,6 +165,12 @@ export class Watches {
     return this.#firstChanged < this.#changed.length;
   }
 
+  /** True if this awaited key has a change that is not acknowledged yet. */
+  hasChanged(key: string): boolean {
+    const watched = this.#watched.get(key);
+    return watched !== undefined && watched.hasChanged && watched.waiters > 0;
+  }
+
   /**
    * Returns the awaited key that changed first, if any. It remains first until {@link acknowledgeChanged} is called.
    */

@@ -33,6 +33,7 @@ import {
   type RejectionHost,
 } from './rejections.ts';
 import { checkCommand, checkForm, errorOfFault, errorOfShortage, findCommand } from './rules.ts';
+import { awaitsWoken, type WokenHost } from './woken-first.ts';
 import type { Waiter } from '#node/session/connection/waits.ts';
 import { MAX_STARVED_MS } from '#node/session/connection/request-queue.ts';
 
@@ -73,7 +74,7 @@ export interface AdmissionHost<S>
       | 'turnMs'
       | 'waits'
     > {
-  readonly runner: {
+  readonly runner: WokenHost['runner'] & {
     readonly scripts: {
       readonly isLong: boolean;
       readonly busyError: string;
@@ -166,6 +167,10 @@ export function admitKnown<S extends Client>(
     session.park(entry, args);
   } else if (inMulti && !entry.runsInMulti) {
     queue(session, host, entry, args);
+  } else if (host.keyspace.awaitedHaveChanged && awaitsWoken(session, host, entry, args)) {
+    // The host serves woken commands at the end of each iteration.
+    host.waits.add(session, 'turn');
+    session.park(entry, args);
   } else if (
     session.memory.inputBytes > LARGE_INPUT_BYTES &&
     lacksMemory(session, host, entry, args)

@@ -44,6 +44,8 @@ interface WakerRunner extends CommandContext {
 }
 
 export class Waker {
+  /** No write may start until all woken commands have run. See `../admission/woken-first.ts`. */
+  holdsAllWrites = false;
   readonly #host: WakerHost;
   readonly #runner: WakerRunner;
   readonly #unit: ExecutionUnit;
@@ -194,6 +196,7 @@ export class Waker {
       (key, length) => this.#typeOf(key, length),
       (session) => this.#answerWithin(session),
     );
+    this.holdsAllWrites &&= this.#host.keyspace.awaitedHaveChanged;
   }
 
   #typeOf(key: Uint8Array, length: number): KeyType {

@@ -1,0 +1,137 @@
+/** A command that one write has woken gets its data, whatever is sent next and however long it has to wait. */
+import { expect, test } from 'vitest';
+import { Prng } from '#base/prng.ts';
+import { SEED } from '#base/testing/seeds.ts';
+import { MAX_SERVED_PER_TURN } from '#node/session/blocking/wait-queues.ts';
+import { request, type TestClient, TestHost } from '#node/session/testing/host.ts';
+
+const KIB = 1024;
+const ENTRY = 'e'.repeat(100 * KIB);
+
+function smallHost(clientBytes = 1000 * KIB): TestHost {
+  const host = new TestHost();
+  host.clusterMode = false;
+  host.serving.budget = { ...host.serving.budget, clientBytes };
+  host.serving.settings.residentLimitBytes = 0;
+  host.serving.clientMemory.refresh();
+  return host;
+}
+
+/** Commands are separated by commas. */
+function pipeline(client: TestClient, commands: string): void {
+  const requests = commands.split(', ').map((command) => request(...command.split(' ')));
+  client.raw(Buffer.concat(requests));
+}
+
+/** A blocked client whose reply stays in its socket until {@link readAll}. */
+function blocked(host: TestHost, command: string): TestClient {
+  const client = host.connect();
+  const { connection } = client;
+  pipeline(client, command);
+  const send = connection.send.bind(connection);
+  connection.send = (bytes, start, end) => {
+    connection.bufferedBytes += end - start;
+    send(bytes, start, end);
+  };
+  return client;
+}
+
+function readAll(host: TestHost, clients: readonly TestClient[]): void {
+  for (const { connection, handler } of clients) {
+    if (connection.bufferedBytes === 0) continue;
+    connection.bufferedBytes = 0;
+    handler.drained();
+  }
+  host.nowMs++;
+  host.turn();
+}
+
+/** Each takes the data of the readers of `s`, or that of the worker on `job`. `#` is their database. */
+const THIEVES = [
+  'DEL s',
+  'UNLINK other job',
+  'LPOP job',
+  'BLPOP other job 0.001',
+  'XTRIM s MAXLEN 0',
+  'RENAME s other',
+  'SET job 1',
+  'MOVE job 5',
+  'FLUSHDB',
+  'SWAPDB 0 3',
+  "EVAL return(redis.call('DEL','job')) 0",
+  "EVAL return(redis.call('DEL','s')) 1 other",
+  'MULTI, GET other, LPOP job, EXEC',
+  'SELECT 5, MULTI, SELECT #, DEL s, EXEC',
+  'SELECT 5, SET other 1, COPY other job DB # REPLACE',
+];
+
+test.for([
+  ['client memory is full', ENTRY, 20, 1000 * KIB, 1],
+  ['they are too many for one iteration', 'entry', 2 * MAX_SERVED_PER_TURN + 1, Infinity, 5],
+] as const)(
+  `no write overtakes woken commands if %s (SEED=${SEED})`,
+  ([, entry, fewest, clientBytes, step]) => {
+    const random = new Prng(SEED);
+    for (let at = random.below(step); at < THIEVES.length; at += step) {
+      const thief = THIEVES[at];
+      const host = smallHost(clientBytes);
+      const database = String(3 * random.below(2));
+      const select = `SELECT ${database}`;
+      const readers = Array.from({ length: fewest + random.below(30) }, () =>
+        blocked(host, `${select}, XREAD BLOCK 1 STREAMS s $`),
+      );
+      const worker = blocked(host, `${select}, BLPOP job 0.001`);
+      const writer = host.connect();
+      const other = random.below(2) === 0 ? writer : host.connect();
+      const write = `${select}, MULTI, XADD s * field ${entry}, RPUSH job x, EXEC`;
+      const theft = `${select}, ${thief.replace('#', database)}`;
+      // The data arrives just before the member would end the commands for their timeouts.
+      host.nowMs += 2;
+      if (other === writer) pipeline(writer, `${write}, ${theft}, ECHO done`);
+      else pipeline(writer, write);
+      if (other !== writer) pipeline(other, `${theft}, ECHO done`);
+      for (let turn = 0; turn < 30; turn++) readAll(host, readers);
+
+      const missed = readers.filter(({ connection }) => !connection.take().includes(entry));
+      expect([thief, missed.length]).toEqual([thief, 0]);
+      expect([thief, worker.connection.take()]).toEqual([thief, expect.stringContaining('job')]);
+      expect(`${thief}${other.connection.take()}`).toMatch(/^(?!.*\n-).*done\r\n$/s);
+    }
+  },
+);
+
+function overloadedByReaders(): { host: TestHost; readers: TestClient[] } {
+  const host = smallHost();
+  const readers = Array.from({ length: 100 }, () => blocked(host, 'XREAD BLOCK 0 STREAMS s $'));
+  host.connect().send('XADD', 's', '*', 'field', ENTRY);
+  return { host, readers };
+}
+
+test.for([
+  'XLEN s',
+  'SET other 1',
+  'SELECT 1, DEL s',
+  'MULTI, XLEN s, INCR other, EXEC',
+  'EVAL_RO return(1) 0',
+  'PUBLISH channel message',
+])('%s does not wait for all woken commands', (commands) => {
+  const { host, readers } = overloadedByReaders();
+  const [client, held] = [host.connect(), host.connect()];
+  pipeline(held, 'DEL s');
+  pipeline(client, `${commands}, ECHO done`);
+  for (let turn = 0; turn < 3; turn++) readAll(host, readers);
+  expect(client.connection.take()).toContain('done');
+  expect([held.connection.take(), readers.at(-1)?.session.blocked]).toEqual(['', true]);
+});
+
+test('later writes queue behind FLUSHALL, and both run when the woken clients have left', () => {
+  const { host, readers } = overloadedByReaders();
+  const [first, second] = [host.connect(), host.connect()];
+  pipeline(first, 'FLUSHALL');
+  pipeline(second, 'INCR n');
+  readAll(host, readers);
+  expect([first.session.parked, second.session.parked]).toEqual([true, true]);
+  for (const { handler } of readers) handler.closed();
+  host.turn();
+  expect([first.connection.take(), second.connection.take()]).toEqual(['+OK\r\n', ':1\r\n']);
+});
