@@ -135,3 +135,25 @@ test('later writes queue behind FLUSHALL, and both run when the woken clients ha
   host.turn();
   expect([first.connection.take(), second.connection.take()]).toEqual(['+OK\r\n', ':1\r\n']);
 });
+
+test.for(['client memory', 'CLIENT PAUSE'])(
+  'only the timeouts of woken commands wait for %s',
+  (cause) => {
+    const isPaused = cause === 'CLIENT PAUSE';
+    const host = smallHost(isPaused ? Infinity : undefined);
+    const readers = Array.from({ length: isPaused ? MAX_SERVED_PER_TURN : 30 }, () =>
+      blocked(host, 'XREAD BLOCK 1 STREAMS s $'),
+    );
+    const [first, second, unrelated] = ['other job', 'job', 'other'].map((keys) =>
+      blocked(host, `BLPOP ${keys} 0.001`),
+    );
+    const write = `MULTI, XADD s * field ${isPaused ? 'entry' : ENTRY}, RPUSH job x, EXEC`;
+    pipeline(host.connect(), isPaused ? `${write}, CLIENT PAUSE 1000 WRITE` : write);
+    const replies = () => [first, second, unrelated].map(({ connection }) => connection.take());
+    host.nowMs += 999;
+    host.turn();
+    expect(replies()).toEqual(['', '', '*-1\r\n']);
+    for (let turn = 0; turn < 60; turn++) readAll(host, readers);
+    expect(replies()).toEqual(['*2\r\n$3\r\njob\r\n$1\r\nx\r\n', '*-1\r\n', '']);
+  },
+);

@@ -63,6 +63,10 @@ export class WaitQueues {
     return [...this.#waiting.keys()];
   }
 
+  keysOf(session: Session): readonly string[] {
+    return this.#waiting.get(session)?.keys ?? [];
+  }
+
   /**
    * Enqueues a session whose command has just blocked.
    *

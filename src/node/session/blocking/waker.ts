@@ -105,6 +105,13 @@ export class Waker {
     );
   }
 
+  /** True if a key of the session's blocked command has changed, and its waiters have not all been retried. */
+  isWoken(session: Session): boolean {
+    const { keyspace } = this.#host;
+    if (!keyspace.awaitedHaveChanged) return false;
+    return this.#waitQueues.keysOf(session).some((key) => keyspace.hasAwaitedChanged(key));
+  }
+
   /** Unregisters the blocked command of a session. */
   forget(session: Session): void {
     session.blockedJob?.cancel();

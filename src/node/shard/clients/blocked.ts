@@ -20,6 +20,9 @@ interface BlockingHost extends Pick<ShardState, 'gate' | 'keyspace' | 'node' | '
   readonly runner: Pick<Runner, 'waker'>;
 }
 
+/** The step by which the deadline of a woken command moves. */
+const WOKEN_EXTENSION_MS = 50;
+
 /** Returns the ID of the queue for this number of copies. */
 function queueIdOf({ replicas, locals }: DurabilityTarget): number {
   return 2 * replicas + locals;
@@ -89,12 +92,19 @@ export class BlockedSessions {
     this.hasProgress = false;
   }
 
-  /** Ends the commands that have timed out. */
+  /** Ends the commands that have timed out. A woken command that has not run yet gets more time. */
   expire(nowMs: number): void {
+    const { waker } = this.#host.runner;
     for (;;) {
       const { first } = this.#byDeadline;
       if (first === null || nowMs < first.blockedUntilMs) return;
-      this.#host.runner.waker.wake(first, nowMs);
+      if (waker.isWoken(first)) {
+        this.#byDeadline.delete(first.blockedUntilMs, first);
+        first.blockedUntilMs = nowMs + WOKEN_EXTENSION_MS;
+        this.#byDeadline.add(first.blockedUntilMs, first);
+      } else {
+        waker.wake(first, nowMs);
+      }
     }
   }
 

@@ -469,9 +469,8 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     if (this.blocked.count === 0 || this.gate.isLocked) return;
     if (!this.#member.applier.isMidEntry) this.runner.waker.serve();
     this.blocked.poll(this.turnMs);
-    // A command must not time out while its data is there.
-    const serves = this.#member.state === 'replica' || this.#member.serves;
-    if (!serves || this.keyspace.firstChanged() === undefined) this.blocked.expire(this.turnMs);
+    // A chain of moves that waits for a commit may still reach any blocked command.
+    if (!this.overloaded || !this.keyspace.awaitedHaveChanged) this.blocked.expire(this.turnMs);
   }
 
   #readClocks(): void {
