@@ -55,6 +55,7 @@ test.for([
   [267_169_799, 'a restore job loses its labels and then becomes obsolete'],
   [890_873_289, 'a claim is deleted while the ServiceAccount has no sign of its owner'],
   [95_497_631, 'the key Secret is deleted just before the first restart with encryption'],
+  [828_665_368, 'a cluster is suspended while a member with a retired claim is half removed'],
 ] as const)('newer seed %i keeps the rules: %s', { timeout: 300_000 }, async ([seed]) => {
   expect(await simulate(seed)).toContain('1 seeds, 0 with violations');
 });

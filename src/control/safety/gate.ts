@@ -15,8 +15,8 @@ export interface MemberEvidence extends Member {
   /** Null if the member does not respond. */
   readonly status: MemberStatus | null;
   /**
-   * `none`: it never had a volume. `retired`: it will leave its volume. `deleting`: the volume is destroyed when the
-   * member stops.
+   * `none`: it never had a volume, or has left its empty ones. `retired`: it will leave its volume. `deleting`: the
+   * volume is destroyed when the member stops.
    */
   readonly volume: 'none' | 'present' | 'retired' | 'deleting';
   /** The member has never reported data on its volume, as far as the platform has recorded. */

@@ -71,7 +71,10 @@ function volumeOf(
   mounted: KubeObject | undefined,
   claims: readonly KubeObject[],
 ): MemberEvidence['volume'] {
-  if (!claims.some(mayHoldData)) return 'none';
+  // No later pod mounts a retired claim, so its member could never report that volume as empty again.
+  const isLeftEmpty = (claim: KubeObject): boolean =>
+    claim !== mounted && isRetired(claim) && isMarkedEmpty(claim);
+  if (claims.every((claim) => !mayHoldData(claim) || isLeftEmpty(claim))) return 'none';
   if (mounted === undefined) return 'present';
   return isTerminating(mounted) ? 'deleting' : isRetired(mounted) ? 'retired' : 'present';
 }
