@@ -188,7 +188,7 @@ export class Runner implements CommandContext {
       this.switchTo(session, args);
     }
     if (!touches) return;
-    if (this.keyspace.awaitedHaveChanged && this.#host.servesWaiting) {
+    if (this.keyspace.awaitedHaveChanged) {
       waker.serveWithin();
       this.switchTo(session, args);
     }

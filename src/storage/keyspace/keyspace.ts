@@ -477,7 +477,7 @@ export class Keyspace extends KeyspaceCore {
     let deleted = 0;
     while (deleted < maxKeys && store.goToDue(this.nowMs)) {
       if (store.record === 0) continue;
-      if (!this.#mayExpire(store.record)) break;
+      if (!this.#mayExpire(store.record) || store.isKeptForWoken(store.record)) break;
       if (this.#isExpired(store.record)) {
         this.#expireLocated();
         deleted++;
@@ -538,6 +538,11 @@ export class Keyspace extends KeyspaceCore {
     this.watches.acknowledgeChanged();
   }
 
+  /** Keeps the changed keys that exist now from expiring or being evicted, until their changes are acknowledged. */
+  deferChanged(): void {
+    this.watches.defer(this.nowMs);
+  }
+
   /** True if the key has changed since it was watched. Does not note the key's hazard. */
   changedSince(token: WatchToken): boolean {
     return this.watches.changedSince(token);
@@ -595,8 +600,9 @@ export class Keyspace extends KeyspaceCore {
   }
 
   #isExpired(record: number): boolean {
-    const expiresAtMs = this.store.expiryOf(record);
-    return expiresAtMs !== 0 && expiresAtMs < this.expiryCutoffMs;
+    const { store } = this;
+    const expiresAtMs = store.expiryOf(record);
+    return expiresAtMs !== 0 && expiresAtMs < this.expiryCutoffMs && !store.isKeptForWoken(record);
   }
 
   /** Deletes an expired record that a scan found. Returns false if it must stay, as on a replica. */

@@ -159,6 +159,7 @@ export class Store implements TypeStore {
   #keyEnd = 0;
   /** A reusable range that points to a record's key in the arena. */
   readonly #ownKey = new ByteRange();
+  readonly #wokenKey = new ByteRange();
   readonly #absentKey = new DataView(new ArrayBuffer(MAX_CACHED_KEY_BYTES));
 
   constructor(
@@ -555,6 +556,15 @@ export class Store implements TypeStore {
     this.record = 0;
     this.forget();
     return true;
+  }
+
+  /** True if the key must not expire or be evicted, because commands that it woke in its lifetime have not run yet. */
+  isKeptForWoken(record: number): boolean {
+    if (!this.watches.anyChanged) return false;
+    this.records.keyOf(record, this.#wokenKey);
+    const deferredAtMs = this.watches.deferredAtMs(this.#wokenKey);
+    const expiresAtMs = this.expiryOf(record);
+    return expiresAtMs === 0 ? deferredAtMs < Infinity : deferredAtMs <= expiresAtMs;
   }
 
   /** Records an effect whose only operand is the key of the record located last. */

@@ -34,6 +34,8 @@ interface WatchedKey {
   removals: number;
   /** True if the key is queued in {@link Watches.#changed}. */
   hasChanged: boolean;
+  /** See {@link Watches.deferredAtMs}. */
+  deferredAtMs: number;
 }
 
 /**
@@ -70,6 +72,8 @@ export class Watches {
   /** A queue of awaited keys in the order in which they changed. Its head is at #firstChanged. */
   #changed: WatchedKey[] = [];
   #firstChanged = 0;
+  /** The keys before this position in that queue have been deferred. */
+  #deferredTo = 0;
   /** Replaced, never modified, so that a listener may be added or removed during a notification. */
   #changeListeners: readonly ChangeListener[] = [];
   #observer: KeyObserver | null = null;
@@ -156,7 +160,7 @@ export class Watches {
       watched !== undefined && watched.waiters > 0,
       'a key that is no longer awaited had a waiter',
     );
-    watched.waiters--;
+    if (--watched.waiters === 0) watched.deferredAtMs = Infinity;
     this.#leave(watched);
   }
 
@@ -182,12 +186,29 @@ export class Watches {
     }
     this.#changed = [];
     this.#firstChanged = 0;
+    this.#deferredTo = 0;
     return undefined;
   }
 
   /** Marks all changes so far to the first changed key as handled. */
   acknowledgeChanged(): void {
-    this.#changed[this.#firstChanged++].hasChanged = false;
+    const watched = this.#changed[this.#firstChanged++];
+    watched.hasChanged = false;
+    watched.deferredAtMs = Infinity;
+  }
+
+  /** Records that the changes so far will be acknowledged later. */
+  defer(nowMs: number): void {
+    const changed = this.#changed;
+    for (let at = Math.max(this.#firstChanged, this.#deferredTo); at < changed.length; at++) {
+      if (changed[at].waiters > 0) changed[at].deferredAtMs = nowMs;
+    }
+    this.#deferredTo = changed.length;
+  }
+
+  /** Returns the time at which the unacknowledged change of an awaited key was deferred, or Infinity. */
+  deferredAtMs({ bytes, start, end }: ByteRange): number {
+    return this.#watched.get(latin1(bytes, start, end))?.deferredAtMs ?? Infinity;
   }
 
   /** Reports that the key bytes[start, end) was created or changed. */
@@ -286,7 +307,16 @@ export class Watches {
   #listen(key: string, hash: number): WatchedKey {
     let watched = this.#watched.get(key);
     if (watched === undefined) {
-      watched = { key, hash, watchers: 0, waiters: 0, writes: 0, removals: 0, hasChanged: false };
+      watched = {
+        key,
+        hash,
+        watchers: 0,
+        waiters: 0,
+        writes: 0,
+        removals: 0,
+        hasChanged: false,
+        deferredAtMs: Infinity,
+      };
       this.#watched.set(key, watched);
       this.#groups[hash & (GROUPS - 1)]++;
       this.#listeners++;

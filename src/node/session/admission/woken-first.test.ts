@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { Prng } from '#base/prng.ts';
 import { SEED } from '#base/testing/seeds.ts';
+import { EVICTION_POLICIES } from '#storage/keyspace/memory/eviction.ts';
 import { MAX_SERVED_PER_TURN } from '#node/session/blocking/wait-queues.ts';
 import { request, type TestClient, TestHost } from '#node/session/testing/host.ts';
 
@@ -155,5 +156,68 @@ test.for(['client memory', 'CLIENT PAUSE'])(
     expect(replies()).toEqual(['', '', '*-1\r\n']);
     for (let turn = 0; turn < 60; turn++) readAll(host, readers);
     expect(replies()).toEqual(['*2\r\n$3\r\njob\r\n$1\r\nx\r\n', '*-1\r\n', '']);
+  },
+);
+
+/** Returns the replies of the clients after all of them have read what they can. */
+function repliesOf(host: TestHost, clients: readonly TestClient[]): string[] {
+  for (let turn = 0; turn < 40; turn++) {
+    readAll(host, clients);
+    host.member.tick();
+  }
+  return clients.map(({ connection }) => connection.take());
+}
+
+/** Each would delete a key that has expired, or evict one. */
+const DELETERS = [
+  'PING',
+  'EXISTS s job',
+  'SCAN 0',
+  'RANDOMKEY',
+  'WATCH s job',
+  'MULTI, XLEN s, LLEN job, INCR other, EXEC',
+  'XREAD BLOCK 1 STREAMS s $',
+  'CLIENT PAUSE 5',
+];
+
+test(`a key does not expire before the commands that it woke have run (SEED=${SEED})`, () => {
+  const random = new Prng(SEED);
+  for (const deleter of DELETERS) {
+    const host = smallHost();
+    const readers = Array.from({ length: 20 + random.below(30) }, () =>
+      blocked(host, 'XREAD BLOCK 0 STREAMS s $'),
+    );
+    const worker = blocked(host, 'BLMOVE job done LEFT LEFT 0');
+    const [writer, other] = [host.connect(), host.connect()];
+    const ttlMs = 1 + random.below(5);
+    const expire = `PEXPIRE s ${ttlMs}, PEXPIRE job ${ttlMs}, SET idle 1 PX ${ttlMs + 1}`;
+    pipeline(writer, `MULTI, XADD s * field ${ENTRY}, RPUSH job x y, ${expire}, EXEC`);
+    host.nowMs += 10;
+    pipeline(other, deleter);
+
+    const replies = repliesOf(host, [...readers, worker]);
+    expect([deleter, replies.pop()]).toEqual([deleter, '$1\r\nx\r\n']);
+    expect([deleter, replies.filter((reply) => !reply.includes(ENTRY))]).toEqual([deleter, []]);
+    expect(other.connection.take()).not.toContain(ENTRY);
+    expect([host.keyspace.size, host.keyspace.statistics.expired]).toEqual([
+      deleter.includes('INCR') ? 2 : 1,
+      3,
+    ]);
+  }
+});
+
+test.for(EVICTION_POLICIES.filter((policy) => policy !== 'noeviction'))(
+  '%s evicts a key only after the commands that it woke have run',
+  (policy) => {
+    const host = smallHost();
+    host.keyspace.eviction.rules = { policy, samples: 5, logFactor: 10, decayMinutes: 1 };
+    const readers = Array.from({ length: 40 }, () => blocked(host, 'XREAD BLOCK 0 STREAMS s $'));
+    pipeline(host.connect(), `SET other 1 EX 200, MULTI, XADD s * f ${ENTRY}, EXPIRE s 100, EXEC`);
+    host.runOutOf('memory');
+    host.keyspace.evictSlice(1, 10);
+    expect(host.keyspace.size).toBe(1);
+    expect(repliesOf(host, readers).filter((reply) => !reply.includes(ENTRY))).toEqual([]);
+    host.keyspace.evictSlice(1, 10);
+    expect(host.keyspace.size).toBe(0);
   },
 );

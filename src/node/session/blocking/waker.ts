@@ -193,16 +193,22 @@ export class Waker {
       host.endUnit(0);
       if (!isBatchFull) return;
     }
+    if (!host.keyspace.awaitedHaveChanged) return;
+    host.refreshTime();
+    host.keyspace.deferChanged();
   }
 
-  /** Serves the commands whose keys the open unit has changed. */
+  /** Serves the commands whose keys the open unit has changed. The keys of those that must wait are kept for them. */
   serveWithin(): void {
     // A key may have expired while the transaction or script that wrote it was running.
     this.#host.refreshTime();
-    this.#waitQueues.serve(
-      (key, length) => this.#typeOf(key, length),
-      (session) => this.#answerWithin(session),
-    );
+    if (this.#host.servesWaiting) {
+      this.#waitQueues.serve(
+        (key, length) => this.#typeOf(key, length),
+        (session) => this.#answerWithin(session),
+      );
+    }
+    this.#host.keyspace.deferChanged();
     this.holdsAllWrites &&= this.#host.keyspace.awaitedHaveChanged;
   }
 

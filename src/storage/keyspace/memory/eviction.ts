@@ -57,6 +57,7 @@ type EvictionStore = Pick<
   | 'forget'
   | 'goToDue'
   | 'index'
+  | 'isKeptForWoken'
   | 'locateKeyUnchecked'
   | 'memory'
   | 'record'
@@ -179,7 +180,8 @@ export class Eviction {
   }
 
   #mayEvict(record: number): boolean {
-    return this.#store.captures?.mayEvict(record) ?? true;
+    const store = this.#store;
+    return !store.isKeptForWoken(record) && (store.captures?.mayEvict(record) ?? true);
   }
 
   /** Locates a record. Returns false if it must stay, or if its slot was dropped, so that it is only in the heap. */
