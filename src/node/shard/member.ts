@@ -585,7 +585,8 @@ export class Member implements MemberState {
       },
       checkpoint: (index, term) => this.#checkpoints.applied(index, term),
       digest: (digest) => this.snapshots.confirmed(digest),
-      mustWait: () => this.snapshots.isBacklogged,
+      mustWait: () => this.snapshots.isBacklogged || this.#clients.delaysEntries,
+      beforeEntry: () => this.#clients.beforeEntry(),
       lost: () => this.role.rebuild(),
     };
   }

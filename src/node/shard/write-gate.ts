@@ -40,7 +40,7 @@ export interface GateMember {
 interface GateHost
   extends Pick<ShardState, 'clientMemory' | 'clock' | 'node' | 'overloaded' | 'search' | 'turnMs'> {
   readonly following: FollowingView;
-
+  readonly defersWoken: boolean;
   readonly runner: Pick<Runner, 'holdsCommands' | 'scripts'>;
 }
 
@@ -61,6 +61,8 @@ type Blocker =
   | 'overloaded'
   /** Search indexes, compaction, a snapshot or the tier are behind the writes. */
   | 'backlog'
+  /** Woken commands cannot run yet. */
+  | 'woken'
   /** A slot migration needs all keys to stay. */
   | 'keysKept'
   /** A slot migration holds the writes that affect all slots. */
@@ -82,7 +84,7 @@ const WAITS_FOR = {
   /** The epoch and the positions of a following shard. */
   followingState: UNIT,
   /** The changes from a followed database. */
-  replication: [...UNIT, 'overloaded', 'backlog', 'clientPause'],
+  replication: [...UNIT, 'overloaded', 'backlog', 'clientPause', 'woken'],
   /** The relay and the control events of change captures. */
   capture: [...UNIT, 'following', 'clientPause', 'diskFull'],
   migration: ['locked'],
@@ -215,6 +217,8 @@ export class WriteGate implements WriteRules {
         return host.overloaded;
       case 'backlog':
         return host.search.isBacklogged || this.delaysChanges;
+      case 'woken':
+        return host.defersWoken;
       case 'keysKept':
         return this.#migrations.keepsKeys;
       case 'slotsHeld':

@@ -24,7 +24,7 @@ export class SimConnection implements ClientConnection {
   readonly localAddress = '127.0.0.1:6379';
   readonly tls = false;
   readonly listener = 'client';
-  readonly bufferedBytes = 0;
+  bufferedBytes = 0;
   readonly replies: Reply[] = [];
   /** Every command that was sent, in order. The n-th reply belongs to the n-th command. */
   readonly sent: (readonly string[])[] = [];

@@ -198,6 +198,12 @@ export class Waker {
     host.keyspace.deferChanged();
   }
 
+  /** Like {@link serve}, but without a limit on the number of commands. Call it before a replicated change. */
+  serveAll(): void {
+    do this.serve();
+    while (this.#host.keyspace.awaitedHaveChanged && this.#host.servesWaiting);
+  }
+
   /** Serves the commands whose keys the open unit has changed. The keys of those that must wait are kept for them. */
   serveWithin(): void {
     // A key may have expired while the transaction or script that wrote it was running.

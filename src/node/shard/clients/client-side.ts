@@ -16,6 +16,8 @@ export interface ClientSide {
   readonly awaitsCopies: boolean;
   /** Parked commands or searches can continue in the next event-loop iteration. */
   readonly needsTurn: boolean;
+  /** A replica must apply no entry, because readers that the last one woke cannot be served yet. */
+  readonly delaysEntries: boolean;
   readonly waits: { release(reason: 'migration'): void };
   readonly migrationWaiters: { slotsLeft(): void };
   /** Runs the periodic checks and takes metric samples. */
@@ -24,6 +26,8 @@ export interface ClientSide {
   turnStarted(): void;
   /** Ends an event-loop iteration: sends the replies and pushes that may be sent. */
   turnEnded(): void;
+  /** On a replica, serves the readers that the last entry woke, because the next one could delete their data. */
+  beforeEntry(): void;
   receiveSearch(fromMemberId: string, bytes: Uint8Array): void;
   /** Delivers a Pub/Sub message from another member. */
   receiveMessage(bytes: Uint8Array): void;

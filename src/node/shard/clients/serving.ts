@@ -353,6 +353,28 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     return this.#member.state === 'replica' || this.gate.allows('blockedCommands');
   }
 
+  /** Woken commands wait, for example for client memory. */
+  get defersWoken(): boolean {
+    const { keyspace } = this;
+    return (
+      keyspace.awaitedHaveChanged && !this.servesWaiting && keyspace.firstChanged() !== undefined
+    );
+  }
+
+  get delaysEntries(): boolean {
+    return this.#hasWokenOnReplica && this.defersWoken;
+  }
+
+  beforeEntry(): void {
+    if (this.#hasWokenOnReplica) this.runner.waker.serveAll();
+  }
+
+  get #hasWokenOnReplica(): boolean {
+    if (!this.keyspace.awaitedHaveChanged) return false;
+    const { applier, rebuilding, state } = this.#member;
+    return state === 'replica' && !rebuilding && !applier.isMidEntry;
+  }
+
   get isBatchFull(): boolean {
     return this.keyspace.effects.length >= this.#limits.maxBatchBytes;
   }

@@ -58,6 +58,7 @@ export class FollowingOperations {
     }
     const record = positionRecord(stream, reached);
     checkStateSize([...new Map(this.#records.all).set(record.name, record).values()]);
+    this.#host.runner.waker.serveAll();
     checkCapacity(this.#host, items.length > 0);
     if (items.length > 0) this.#digestPass = null;
     this.#write(() => {

@@ -59,6 +59,8 @@ export interface EntryApplierEvents extends DecoderEvents {
   lost(): void;
   /** The keyspace must not change now. The owner calls {@link EntryApplier.run} again when it may. */
   mustWait(): boolean;
+  /** The keyspace is between two entries, and the next one is about to be applied. */
+  beforeEntry(): void;
 }
 
 /** The most committed entries that are queued in memory. A larger backlog is read from disk again. */
@@ -92,7 +94,7 @@ export class EntryApplier {
   #paused: { readonly entry: Entry; slices: number } | null = null;
   /** The snapshot that is being loaded. No entry is applied until it is complete. */
   #restore: Restore | null = null;
-  /** The tick at which entries began to wait for a snapshot. Infinity once they are all applied. */
+  /** The tick at which entries began to wait for a snapshot or woken readers. Infinity once they are all applied. */
   heldSinceMs = Infinity;
   /** Bytes of entries applied since the last checkpoint. */
   bytesSinceCheckpoint = 0;
@@ -280,8 +282,9 @@ export class EntryApplier {
     return !this.caughtUp;
   }
 
-  /** False if the entry must wait for a snapshot or the tier. */
+  /** False if the entry must wait for woken readers, a snapshot or the tier. */
   #isReady(entries: readonly Entry[], at: number): boolean {
+    this.#events.beforeEntry();
     if (this.#mustWait) return false;
     if (this.#ahead === null || this.#keyspace?.recording === true) return true;
     return this.#ahead.isReady(entries, at);
