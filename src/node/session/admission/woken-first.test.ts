@@ -135,6 +135,11 @@ test('later writes queue behind FLUSHALL, and both run when the woken clients ha
   for (const { handler } of readers) handler.closed();
   host.turn();
   expect([first.connection.take(), second.connection.take()]).toEqual(['+OK\r\n', ':1\r\n']);
+  const last = Array.from({ length: 100 }, () => blocked(host, 'XREAD BLOCK 0 STREAMS s $'));
+  pipeline(first, `XADD s * field ${ENTRY}`);
+  pipeline(second, 'INCR n');
+  readAll(host, last);
+  expect([second.connection.take(), last.at(-1)?.session.blocked]).toEqual([':2\r\n', true]);
 });
 
 test.for(['client memory', 'CLIENT PAUSE'])(

@@ -28,7 +28,11 @@ export function awaitsWoken(
   args: Arguments,
 ): boolean {
   const { gate, keyspace, node, runner } = host;
-  if (!gate.allows('blockedCommands') || keyspace.firstChanged() === undefined) return false;
+  if (keyspace.firstChanged() === undefined) {
+    runner.waker.holdsAllWrites = false;
+    return false;
+  }
+  if (!gate.allows('blockedCommands')) return false;
   const entries = entry.isExec ? transaction.entries : [entry];
   const argsAt = (at: number): Arguments => (entry.isExec ? transaction.argsAt(at) : args);
   const isWrite = (one: CommandEntry, at: number): boolean =>
