@@ -323,3 +323,23 @@ function form(reply: string): string {
   if (Array.isArray(value)) return `${reply.slice(0, 1)}${value.length}`;
   return bulkContent(value) === null ? value : '$';
 }
+
+test.each(ORACLES)(
+  'a PFADD that fails after it has added elements leaves the same data as on %s',
+  async (oracle) => {
+    const redis = await connect(oracle);
+    const engine = new Engine();
+    // This sparse HyperLogLog ends after half of its registers, so PFADD fails at an element of the other half.
+    const truncated = `HYLL\x01${'\0'.repeat(11)}\x5f\xff`;
+    const elements = Array.from({ length: 16 }, (_, i) => `element:${i}`);
+    const lines = elements.flatMap((first) => [
+      ['SET', KEYS[0], truncated],
+      ['PFADD', KEYS[0], first, ...elements],
+      ['GET', KEYS[0]],
+    ]);
+    await compareReplies({ oracle, seed: 0 }, redis, lines, (line) =>
+      engine.feed(fromLatin1(request(line))),
+    );
+    redis.close();
+  },
+);

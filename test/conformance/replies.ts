@@ -37,11 +37,16 @@ export async function compareReplies(
   const ours: string[] = [];
   const sent: Line[] = [];
   const expected: (string | null)[] = [];
-  for (const line of commands.flatMap(withSettledEncoding).flatMap(withSettledExpiry)) {
+  const pending = commands.flatMap(withSettledEncoding).flatMap(withSettledExpiry);
+  for (let line = pending.shift(); line !== undefined; line = pending.shift()) {
     const tied = tiesOf(line, run);
     if (storesDifference(context.oracle, line) || mayStoreTie(line, tied)) continue;
     const reply = shrunk.run(line, run);
-    if (mayAcceptCorruption(context.oracle, reply)) continue;
+    if (mayAcceptCorruption(context.oracle, reply)) {
+      // PFADD keeps the elements before the error. The oracle does not run it, so both sides delete the key.
+      if (/^pfadd$/i.test(line[0])) pending.unshift(['DEL', line[1]]);
+      continue;
+    }
     lines.push(line);
     ties.push(tied);
     mayBeQuicklist.push(shrunk.isAskedBy(line));
