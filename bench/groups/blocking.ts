@@ -12,7 +12,7 @@ import { connectWaiters } from '#bench/load/run.ts';
 import { request } from '#bench/servers/request.ts';
 import { startAll, stopAll } from '#bench/servers/server.ts';
 import type { Group, GroupContext } from './group.ts';
-import { comparedServers, RATIOS } from './throughput.ts';
+import { comparedRatios, comparedServers } from './throughput.ts';
 
 const WAITERS = 50;
 const LISTS: Readonly<Record<string, { readonly title: string; readonly lists: number }>> = {
@@ -25,10 +25,16 @@ const PUSHES = [1, 16];
 const WARM_UP_SECONDS = 3;
 const NAMES = Object.keys(LISTS).flatMap((name) => PUSHES.map((pushes) => `${name}-${pushes}`));
 
-export const blocking: Group = { name: 'blocking', usual: NAMES, all: NAMES, run };
+export const blocking: Group = {
+  name: 'blocking',
+  usual: NAMES,
+  all: NAMES,
+  comparesBuilds: true,
+  run,
+};
 
-async function run({ settings, cases, directory, peers }: GroupContext): Promise<string> {
-  const servers = await startAll(comparedServers(peers), directory);
+async function run({ settings, cases, directory, peers, baseline }: GroupContext): Promise<string> {
+  const servers = await startAll(comparedServers(peers, baseline), directory);
   const rows: Row[] = [];
   try {
     for (const name of cases) rows.push(await compare(servers, blpopCase(name), settings));
@@ -39,7 +45,7 @@ async function run({ settings, cases, directory, peers }: GroupContext): Promise
   return (
     `${WAITERS} connections wait in BLPOP, and another pushes 64-byte values. One operation lasts from a push to the ` +
     `reply to the blocked client; ${LEGEND}. ` +
-    `${describeGenerator(rows)}\n\n${renderComparison(titles, rows, RATIOS)}`
+    `${describeGenerator(rows)}\n\n${renderComparison(titles, rows, comparedRatios(baseline))}`
   );
 }
 

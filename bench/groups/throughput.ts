@@ -33,7 +33,7 @@ const CONFIGURATIONS: readonly HoldfastOptions[] = [
   { title: SYNC, voters: 3, durability: 'sync' },
 ];
 
-export const RATIOS: readonly Ratio[] = [
+const RATIOS: readonly Ratio[] = [
   { heading: 'async ÷ Redis', ours: ASYNC, theirs: REDIS },
   { heading: 'async ÷ Valkey', ours: ASYNC, theirs: VALKEY },
   { heading: 'sync ÷ Redis', ours: SYNC, theirs: REDIS },
@@ -56,6 +56,11 @@ export function comparedServers(
   return [...withBaseline(CONFIGURATIONS, baseline).map(holdfast), ...peers.map(inMemory)];
 }
 
+/** Returns the ratio columns for the servers of `comparedServers`. */
+export function comparedRatios(baseline: Baseline | null): Ratio[] {
+  return [...RATIOS, ...baselineRatios(CONFIGURATIONS, baseline)];
+}
+
 async function run({ settings, cases, directory, peers, baseline }: GroupContext): Promise<string> {
   const servers = await startAll(comparedServers(peers, baseline), directory);
   const rows: Row[] = [];
@@ -66,7 +71,7 @@ async function run({ settings, cases, directory, peers, baseline }: GroupContext
   } finally {
     await stopAll(servers);
   }
-  const ratios = [...RATIOS, ...baselineRatios(CONFIGURATIONS, baseline)];
+  const ratios = comparedRatios(baseline);
   const titles = servers.map(({ title }) => title);
   return `50 connections and 64-byte values unless stated otherwise; ${LEGEND}. ${describeGenerator(rows)}\n\n${renderComparison(titles, rows, ratios)}`;
 }
