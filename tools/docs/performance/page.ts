@@ -55,13 +55,14 @@ export function warningsOf(results: Results): string[] {
 
 function backgroundWork({ setup, conditions, load, servers }: TailResults): string[] {
   const { get, set } = load.perSecond;
-  const stolenShare = median(servers.holdfast.map(([steady]) => steady.stolenShare));
+  const steadySteal = (name: 'holdfast' | 'valkey'): string =>
+    `${Math.round(100 * median(servers[name].map(([steady]) => steady.stolenShare)))} %`;
   return [
     '## Latency during background work',
     '![Latency over time during each event](performance/tail.svg)',
     `A shard with ${formatNumber((load.keys * load.valueBytes) / 1e6)} MB receives ${formatNumber(get)} GETs and ${formatNumber(set)} SETs per second. Valkey ${setup.valkey} is one process with \`appendfsync always\`, and shares its CPU with its child processes.
 The chart and the table show the median of ${servers.holdfast.length} [runs](performance/tail.json) (${conditions.date.slice(0, 10)}, commit \`${setup.commit.slice(0, 8)}\`), with ratios to the steady load.
-Steal time, here ${Math.round(100 * stolenShare)} %, raises the steady p99 and so lowers these ratios ([method](${METHOD}#latency-during-background-work)).`,
+Steal time, here ${steadySteal('holdfast')} for Holdfast and ${steadySteal('valkey')} for Valkey, raises the steady p99 and so lowers these ratios ([method](${METHOD}#latency-during-background-work)).`,
     renderTable(servers.holdfast, servers.valkey, servers.control),
   ];
 }
