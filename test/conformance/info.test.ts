@@ -106,8 +106,8 @@ describe.skipIf(!hasServer('redis-7.2'))('compared with Redis 7.2', () => {
   });
 
   test('a replica reports the replication fields of a Redis replica', async () => {
-    // The member refuses PSYNC, so Redis remains a replica whose link is down.
-    await theirs.replicaof('127.0.0.1', cluster.endpoints[0].port);
+    // No server can listen on port 0, so Redis never starts a transfer, which would add the master_sync_* fields.
+    await theirs.replicaof('127.0.0.1', 0);
     const [actual, expected] = await Promise.all([infoOf(replica), infoOf(theirs)]);
     await theirs.replicaof('NO', 'ONE');
     const names = [...expected.keys()].filter((name) => name.startsWith('Replication/'));
