@@ -62,7 +62,8 @@ function backgroundWork({ setup, conditions, load, servers }: TailResults): stri
     '![Latency over time during each event](performance/tail.svg)',
     `A shard with ${formatNumber((load.keys * load.valueBytes) / 1e6)} MB receives ${formatNumber(get)} GETs and ${formatNumber(set)} SETs per second. Valkey ${setup.valkey} is one process with \`appendfsync always\`, and shares its CPU with its child processes.
 The chart and the table show the median of ${servers.holdfast.length} [runs](performance/tail.json) (${conditions.date.slice(0, 10)}, commit \`${setup.commit.slice(0, 8)}\`), with ratios to the steady load.
-Steal time, here ${steadySteal('holdfast')} for Holdfast and ${steadySteal('valkey')} for Valkey, raises the steady p99 and so lowers these ratios ([method](${METHOD}#latency-during-background-work)).`,
+Steal time, here ${steadySteal('holdfast')} for Holdfast and ${steadySteal('valkey')} for Valkey, raises the steady p99 and so lowers these ratios ([method](${METHOD}#latency-during-background-work)).
+The control is an identical shard without events, so its ratios show the noise.`,
     renderTable(servers.holdfast, servers.valkey, servers.control),
   ];
 }
