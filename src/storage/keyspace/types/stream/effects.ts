@@ -179,6 +179,7 @@ export class StreamEffects implements EffectHandler {
         const count = reader.leb128();
         const acknowledged = reader.uint8() === 1;
         groups.deliverNext(bytes, keyStart, keyEnd, count, acknowledged, atMs, entriesRead);
+        groups.sawConsumer(atMs);
         return true;
       }
       case EFFECT.streamGive: {
@@ -186,6 +187,7 @@ export class StreamEffects implements EffectHandler {
         this.#readId(id);
         const atMs = reader.float64();
         groups.assignPending(bytes, keyStart, keyEnd, id, atMs, reader.leb128());
+        groups.sawConsumer(this.#store.nowMs);
         return true;
       }
       case EFFECT.streamAcknowledge:
