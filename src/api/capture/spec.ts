@@ -69,22 +69,17 @@ const capture = object('A feed of changes.', {
     ),
     1,
   ),
-  maxBytes: defaulted(
-    quantity(
-      'The memory that each shard reserves for the backlog, within maxmemory. At least 1Mi for each partition. All captures together can use half of the memory for keys and values.',
-    ),
-    '32Mi',
+  // A default of the schema would replace the applied value whenever a manifest without the field is applied.
+  maxBytes: quantity(
+    'The memory that each shard reserves for the backlog, within maxmemory. At least 1Mi for each partition. All captures together can use half of the memory for keys and values. The default is an eighth of that memory, or 32Mi if that is more, and changes with it. If you remove a value, the capture keeps it.',
   ),
   maxValueBytes: defaulted(
     quantity('The largest value that an event contains. At most 1Mi.'),
     '16Ki',
   ),
-  whenFull: defaulted(
-    choice(
-      'The response to a full backlog. Gap: append a gap event and discard events until half of the space is free. Refuse: reject writes to captured keys with OOM.',
-      ['Gap', 'Refuse'],
-    ),
-    'Gap',
+  whenFull: choice(
+    'The response to a full backlog. Refuse, the default: reject writes to captured keys with OOM. Gap: append a gap event and discard events until half of the space is free. If you remove a value, the capture keeps it.',
+    ['Refuse', 'Gap'],
   ),
 });
 

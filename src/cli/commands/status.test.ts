@@ -47,6 +47,7 @@ holdfast_capture_backlog_events{${stream}} 12
 holdfast_capture_backlog_bytes{${stream}} ${backlogBytes}
 holdfast_capture_capacity_bytes{${stream}} 1000
 holdfast_capture_backlog_age_seconds{${stream}} 65.2
+holdfast_capture_capacity_lasts_seconds{${stream}} 120
 holdfast_capture_slowest_group{${stream},group="${group}"} 1
 holdfast_capture_outbox_events{capture="orders"} ${outboxBytes / 100}
 holdfast_capture_outbox_bytes{capture="orders"} ${outboxBytes}
@@ -62,8 +63,8 @@ test('the backlog of a capture comes from the primary of the latest term', async
   kube.metrics.set('shop-0001-002-0', primary(2, 500));
   const { stdout } = await kube.run(status, ['shop']);
   expect(stdout).toContain(`change capture:
-  NAME                  SHARD  STATE  EVENTS  BACKLOG                OLDEST  SLOWEST GROUP
-  __changes__:orders:0  0001   open   12      500 B of 1000 B (50%)  1m 5s   search
+  NAME                  SHARD  STATE  EVENTS  BACKLOG                OLDEST  ROOM FOR  SLOWEST GROUP
+  __changes__:orders:0  0001   open   12      500 B of 1000 B (50%)  1m 5s   2m        search
 to connect:`);
   expect(stdout).not.toContain('warnings');
   expect(JSON.parse((await kube.run(status, ['shop'], { output: 'json' })).stdout)).toMatchObject({

@@ -63,3 +63,33 @@ test(`after any series of specs, the captures fit, and only the spec removes one
     applied = captures;
   }
 });
+
+const { maxBytes: _size, whenFull: _response, ...PLAIN } = ORDERS;
+
+test('a new capture refuses writes when it is full, and its size follows the memory', () => {
+  let applied = decideCaptures([], [], 0).captures;
+  const sizes = [200, 800, 8000, 400, 40].map((memoryMib) => {
+    const { captures, errors } = decideCaptures([PLAIN], applied, memoryMib * MIB);
+    expect([captures[0].whenFull, errors]).toEqual(['Refuse', []]);
+    applied = captures;
+    return captures[0].maxBytes / MIB;
+  });
+  expect(sizes).toEqual([32, 100, 1000, 50, 20]);
+});
+
+test('default sizes share the room that explicit sizes leave', () => {
+  const asked = [
+    { ...ORDERS, maxBytes: '60Mi' },
+    { ...PLAIN, name: 'a' },
+    { ...PLAIN, name: 'b' },
+  ];
+  const { captures } = decideCaptures(asked, [], 200 * MIB);
+  expect(captures.map(({ maxBytes }) => maxBytes / MIB)).toEqual([60, 20, 20]);
+});
+
+test('an applied capture keeps the values that its manifest omits', () => {
+  const stored = decideCaptures([ORDERS], [], 800 * MIB);
+  expect(JSON.stringify(decideCaptures([PLAIN], stored.captures, 800 * MIB))).toBe(
+    JSON.stringify(stored),
+  );
+});

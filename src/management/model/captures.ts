@@ -39,6 +39,7 @@ export const CAPTURE_HEADINGS = [
   'Events',
   'Backlog',
   'Oldest',
+  'Room for',
   'Slowest group',
 ];
 
@@ -55,11 +56,12 @@ export function captureRows({ streams, outboxes }: CapturesView): string[][] {
       one.state,
       ...usage(one),
       one.backlogEvents === 0 ? '' : duration(Math.round(one.backlogAgeSeconds)),
+      one.lastsSeconds === null ? '' : duration(Math.round(one.lastsSeconds)),
       one.slowestGroup,
     ]),
     ...outboxes
       .filter(({ backlogEvents }) => backlogEvents > 0)
-      .map((one) => [`outbox of ${one.capture}`, one.shard, '', ...usage(one), '', '']),
+      .map((one) => [`outbox of ${one.capture}`, one.shard, '', ...usage(one), '', '', '']),
   ];
 }
 

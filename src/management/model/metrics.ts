@@ -45,6 +45,8 @@ export interface CaptureStream extends CaptureOutbox {
   readonly partition: number;
   readonly state: string;
   readonly backlogAgeSeconds: number;
+  /** How long the free capacity lasts at the recent rate if no group acknowledges; null if unknown or if it is full. */
+  readonly lastsSeconds: number | null;
   /** Printable text; '' without a backlog. */
   readonly slowestGroup: string;
   readonly gaps: number;
@@ -139,6 +141,7 @@ function capturesOf(
       backlogBytes: find('backlog_bytes', labels)?.value ?? 0,
       capacityBytes: find('capacity_bytes', labels)?.value ?? 0,
       backlogAgeSeconds: find('backlog_age_seconds', labels)?.value ?? 0,
+      lastsSeconds: find('capacity_lasts_seconds', labels)?.value ?? null,
       slowestGroup: printable(find('slowest_group', labels)?.labels['group'] ?? ''),
       gaps: find('gaps_total', labels)?.value ?? 0,
     })),

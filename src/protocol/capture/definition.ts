@@ -16,6 +16,8 @@ export interface CaptureDefinition {
   readonly groups: readonly string[];
   readonly partitions: number;
   readonly maxBytes: number;
+  /** Set if the control plane derives `maxBytes` from the memory. Members ignore it. */
+  readonly isSizeAutomatic?: true;
   readonly maxValueBytes: number;
   readonly whenFull: 'Gap' | 'Refuse';
 }

@@ -29,6 +29,8 @@ export interface StreamStatus {
   readonly backlogBytes: number;
   /** The age of the oldest such event; 0 without a backlog. */
   readonly backlogAgeMs: number;
+  /** How long the free capacity lasts at the recent rate if no group acknowledges. Absent without recent events. */
+  readonly lastsMs?: number;
   /** The group that has not acknowledged that event; '' without a backlog. */
   readonly slowestGroup: string;
   /** The number of `gap` events in the life of the stream. */

@@ -9,7 +9,11 @@ export const CAPTURE_ERRORS = {
   declaredGroup: (name: string): string =>
     `ERR change capture '${name}' declares this group; remove it from spec.changeCaptures first`,
   flush:
-    'ERR FLUSHALL, FLUSHDB and SWAPDB are refused while a change capture exists; remove it from spec.changeCaptures first',
+    'ERR FLUSHALL, FLUSHDB and SWAPDB are refused while a change capture exists, except FLUSHDB of databases 1 to 15 without captured keys; delete the keys with DEL',
+  pendingEvents:
+    'ERR the consumer has pending events of a change capture; claim them with XAUTOCLAIM or acknowledge them first',
+  skippedEvents:
+    'ERR the group would skip events of a change capture; to discard them, read them with XREADGROUP NOACK',
   swap: 'ERR SWAPDB is refused while the stream of a removed change capture exists; delete the stream first',
   noPermission: (name: string): string =>
     `NOPERM No permissions to read all keys of change capture '${name}'`,

@@ -1496,14 +1496,13 @@ spec:
                         maximum: 64
                         default: 1
                       maxBytes:
-                        description: The memory that each shard reserves for the backlog, within maxmemory. At least 1Mi for each partition. All captures together can use half of the memory for keys and values.
+                        description: The memory that each shard reserves for the backlog, within maxmemory. At least 1Mi for each partition. All captures together can use half of the memory for keys and values. The default is an eighth of that memory, or 32Mi if that is more, and changes with it. If you remove a value, the capture keeps it.
                         anyOf:
                           - type: integer
                           - type: string
                         x-kubernetes-int-or-string: true
                         pattern: ^[0-9]+(\.[0-9]+)?([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$
                         maxLength: 32
-                        default: 32Mi
                       maxValueBytes:
                         description: The largest value that an event contains. At most 1Mi.
                         anyOf:
@@ -1514,12 +1513,11 @@ spec:
                         maxLength: 32
                         default: 16Ki
                       whenFull:
-                        description: "The response to a full backlog. Gap: append a gap event and discard events until half of the space is free. Refuse: reject writes to captured keys with OOM."
+                        description: "The response to a full backlog. Refuse, the default: reject writes to captured keys with OOM. Gap: append a gap event and discard events until half of the space is free. If you remove a value, the capture keeps it."
                         type: string
                         enum:
-                          - Gap
                           - Refuse
-                        default: Gap
+                          - Gap
                 image:
                   description: The container image of the members. Defaults to the image pinned in status.effective.image.
                   type: string

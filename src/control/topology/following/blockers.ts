@@ -46,11 +46,12 @@ export function whyNoRoom(inputs: FollowInputs): string {
 /** Returns '' unless a promotion now would evict keys that the specified settings keep. */
 export function whyRemedyIsPending(inputs: FollowInputs): string {
   const { changeCaptures, parameters } = inputs.spec;
-  const bytes = changeCaptures.reduce(
-    (sum, one) => sum + Math.ceil(parseQuantity(one.maxBytes) ?? 0),
-    0,
-  );
   for (const [name, fill] of fillsOf(inputs)) {
+    const bytesOf = (one: (typeof changeCaptures)[number]): number | null | undefined =>
+      one.maxBytes === undefined
+        ? fill.captures?.find(({ definition }) => definition.name === one.name)?.definition.maxBytes
+        : parseQuantity(one.maxBytes);
+    const bytes = changeCaptures.reduce((sum, one) => sum + Math.ceil(bytesOf(one) ?? 0), 0);
     if (lacksRemedy(fill, bytes, parameters['maxmemory-policy']))
       return `shard ${name} would evict keys, because it has not applied the change of maxmemory-policy or spec.changeCaptures`;
   }

@@ -1,6 +1,7 @@
 /** Implements FLUSHALL and FLUSHDB, which delete all keys of the shard or of the selected database. */
 import { serverCommand } from '#engine/commands/define.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
+import { CAPTURE_ERRORS } from '#protocol/resp/capture-errors.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
 /**
@@ -31,9 +32,14 @@ function runFlushall(context: CommandContext): void {
 
 function runFlushdb(context: CommandContext): void {
   if (!readFlushMode(context)) return;
-  context.keyspace.flush(context.physicalDb);
-  if (context.session.database === 0) dropIndexes(context);
-  context.reply.ok();
+  const { keyspace, physicalDb, reply, session } = context;
+  if (!keyspace.isReplicating && keyspace.captures.usesDatabase(physicalDb)) {
+    reply.limitError(CAPTURE_ERRORS.flush, 'capture');
+    return;
+  }
+  keyspace.flush(physicalDb);
+  if (session.database === 0) dropIndexes(context);
+  reply.ok();
 }
 
 const FLUSHES = {

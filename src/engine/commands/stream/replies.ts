@@ -20,13 +20,24 @@ export function findStream(context: CommandContext, keyAt: number): 'found' | 'n
  * that follows `after`. The lowest ID stands for the oldest remaining entry.
  */
 export function isTrimmed(context: CommandContext, keyAt: number, after: StreamId): boolean {
-  const { given, keyspace, reply } = context;
-  const { captures, streams } = keyspace;
-  if (!captures.isInUse || after.isLowest || after.compare(streams.maxDeletedId) >= 0) return false;
-  if (captures.reserved.find(given.bytes, given.start(keyAt), given.end(keyAt)) === null)
-    return false;
-  reply.error(CAPTURE_ERRORS.trimmed);
+  if (!isCaptureStream(context, keyAt)) return false;
+  if (after.isLowest || after.compare(context.keyspace.streams.maxDeletedId) >= 0) return false;
+  context.reply.error(CAPTURE_ERRORS.trimmed);
   return true;
+}
+
+/** Writes an error and returns true if the current group would skip events of a change capture by moving to `id`. */
+export function skipsEvents(context: CommandContext, keyAt: number, id: StreamId): boolean {
+  const { keyspace, reply } = context;
+  if (keyspace.isReplicating || !isCaptureStream(context, keyAt)) return false;
+  if (id.compare(keyspace.streamGroups.lastDeliveredId) <= 0) return false;
+  reply.error(CAPTURE_ERRORS.skippedEvents);
+  return true;
+}
+
+export function isCaptureStream({ given, keyspace }: CommandContext, keyAt: number): boolean {
+  const { isInUse, reserved } = keyspace.captures;
+  return isInUse && reserved.find(given.bytes, given.start(keyAt), given.end(keyAt)) !== null;
 }
 
 /** Finds the group named by argument `groupAt` in the most recently found stream. */

@@ -7,7 +7,7 @@ import { StreamId } from '#storage/data/stream/id.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { isIdleFor, maxPendingChanges, useConsumer, mayNameConsumer } from './consumers.ts';
 import { parseId, readId, replyId } from './id-argument.ts';
-import { findGroupOfKey, replyEntry } from './replies.ts';
+import { findGroupOfKey, replyEntry, skipsEvents } from './replies.ts';
 
 const id = new StreamId();
 const lastId = new StreamId();
@@ -75,7 +75,7 @@ function run(context: CommandContext): void {
   }
   let idsEnd = 5;
   while (idsEnd < args.count && parseId(args, idsEnd, id)) idsEnd++;
-  if (!options.read(context, idsEnd)) return;
+  if (!options.read(context, idsEnd) || skipsEvents(context, 1, lastId)) return;
   // `holdfast copy` recreates a released entry with FORCE.
   if (!options.force && !mayNameConsumer(context, 3)) return;
   if (idsEnd - 5 > maxPendingChanges(context, 1, 2)) {

@@ -4,9 +4,10 @@ import { helpOf } from '#engine/commands/help.ts';
 import { raise } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
+import { CAPTURE_ERRORS } from '#protocol/resp/capture-errors.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { isCharacter, readId, readOpenId } from './id-argument.ts';
-import { findGroup, findStream, isTrimmed } from './replies.ts';
+import { findGroup, findStream, isCaptureStream, isTrimmed, skipsEvents } from './replies.ts';
 import { mayNameConsumer } from './consumers.ts';
 
 const DOLLAR = 0x24;
@@ -96,6 +97,7 @@ function runSetId(context: CommandContext): void {
   }
   if (isCharacter(args, 4, DOLLAR)) from.copyFrom(keyspace.streams.lastId);
   else if (!readOpenId(context, 4, from) || isTrimmed(context, 2, from)) return;
+  if (skipsEvents(context, 2, from)) return;
   keyspace.streamGroups.setId(args.bytes, args.start(2), args.end(2), from, entriesRead);
   reply.ok();
   raise(context, 'xgroup-setid', 2);
@@ -130,6 +132,11 @@ function runDeleteConsumer(context: CommandContext): void {
   const { bytes } = args;
   let pending = 0;
   if (keyspace.streamGroups.findConsumer(bytes, args.start(4), args.end(4))) {
+    const hasPending = keyspace.streamGroups.consumerPendingCount > 0;
+    if (hasPending && !keyspace.isReplicating && isCaptureStream(context, 2)) {
+      reply.error(CAPTURE_ERRORS.pendingEvents);
+      return;
+    }
     pending = keyspace.streamGroups.deleteConsumer(bytes, args.start(2), args.end(2));
     raise(context, 'xgroup-delconsumer', 2);
   }

@@ -15,7 +15,8 @@ import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 
 type Client = Pick<ClientState, 'logDenied' | 'user'>;
 
-const FLUSHES: ReadonlySet<string> = new Set(['flushall', 'flushdb', 'swapdb']);
+/** FLUSHDB checks its own database. */
+const FLUSHES: ReadonlySet<string> = new Set(['flushall', 'swapdb']);
 /** The writes that change no entry. */
 const GROUP_COMMANDS: ReadonlySet<string> = new Set([
   'capture|synced',

@@ -9,7 +9,7 @@ import { ByteRange } from '#base/byte-range.ts';
 import { slotOfKey } from '#base/slot.ts';
 import type { ChangeOp } from '#base/capture/limits.ts';
 import type { CaptureDefinition } from '#protocol/capture/definition.ts';
-import { clientNameStart } from '#storage/keyspace/databases.ts';
+import { clientNameStart, endOfTables, firstTableOf } from '#storage/keyspace/databases.ts';
 import { EFFECT, isKeyEffect } from '#storage/keyspace/effects/effects.ts';
 import { EffectReader } from '#storage/keyspace/effects/reader.ts';
 import { TYPE_STREAM } from '#storage/keyspace/record.ts';
@@ -166,6 +166,21 @@ export class Captures implements CaptureHooks {
     if (hash !== this.#admittedHash) this.#admittedBytes += EVENT_BYTES + end - start;
     this.#admittedHash = hash;
     return this.#admittedBytes <= this.#maxUnitBytes;
+  }
+
+  /** Returns true if the database has the streams of a capture, or a captured key. It may visit all of its keys. */
+  usesDatabase(physicalDb: number): boolean {
+    const { databaseMap, store } = this.#parts;
+    if (this.definitions.length === 0) return false;
+    if (physicalDb === databaseMap.physicalDbOf(0)) return true;
+    for (let table = firstTableOf(physicalDb); table < endOfTables(physicalDb); table++) {
+      store.table.begin(store.index.rootOf(table));
+      for (let record = store.table.next(); record !== 0; record = store.table.next()) {
+        const { bytes, start, end } = this.#clientKeyOf(record);
+        if (this.#maskOf(bytes, start, end) !== 0) return true;
+      }
+    }
+    return false;
   }
 
   mayExpire(record: number): boolean {

@@ -12,6 +12,7 @@ import { TYPE_STREAM, TYPE_STRING } from '#storage/keyspace/record.ts';
 import { controlEvent, endsUnit } from './event.ts';
 import type { Key, PartitionKeys } from './keys.ts';
 import type { KeyspaceParts } from './parts.ts';
+import { RecentRate } from './recent-rate.ts';
 import { readState, type StreamState, writeState } from './stream-state.ts';
 
 /** Stays below the number of entries that one trim can undo. */
@@ -46,6 +47,7 @@ export class CaptureStream {
   /** All groups have acknowledged the entries up to this ID. */
   readonly #acknowledged = new StreamId();
   readonly #other = new StreamId();
+  readonly #rate = new RecentRate();
   #hasGroups = true;
   #isWithinUnit = false;
 
@@ -107,6 +109,7 @@ export class CaptureStream {
     const before = this.bytes;
     this.#id.increment();
     this.#append(event, start, end);
+    this.#rate.add(this.bytes - before, this.#parts.store.nowMs);
     while (this.bytes > before && this.needsTrim) this.trim();
   }
 
@@ -197,6 +200,9 @@ export class CaptureStream {
     const hasBacklog = slowestGroup !== '' && first.increment() && streams.seek(first);
     const backlogAgeMs = hasBacklog ? Math.max(0, store.nowMs - this.#timeOfEntry()) : 0;
     const backlogEvents = hasBacklog ? streams.length - streams.countBelow(first) : 0;
+    const backlogBytes = hasBacklog ? Math.round((this.bytes * backlogEvents) / streams.length) : 0;
+    const freeBytes = Math.max(0, this.#rules.capacityBytes - backlogBytes);
+    const bytesPerMs = this.#rate.bytesPerMs(store.nowMs);
     const activeState = this.isFull && this.#rules.refusesWhenFull ? 'full' : 'open';
     const state = this.state?.phase === 'gap' ? 'gap' : activeState;
     return {
@@ -206,8 +212,9 @@ export class CaptureStream {
       epoch: this.epoch,
       capacityBytes: this.#rules.capacityBytes,
       backlogEvents,
-      backlogBytes: hasBacklog ? Math.round((this.bytes * backlogEvents) / streams.length) : 0,
+      backlogBytes,
       backlogAgeMs,
+      ...(bytesPerMs > 0 && { lastsMs: Math.round(freeBytes / bytesPerMs) }),
       slowestGroup: hasBacklog ? slowestGroup : '',
       gaps: this.state?.gaps ?? 0,
     };
