@@ -4,6 +4,7 @@
  */
 import { ByteReader, ByteWriter, TruncatedError, utf8 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
+import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import {
   decodeLibraries,
   encodeLibraries,
@@ -16,7 +17,7 @@ import { CATALOG_LEVEL } from '#storage/keyspace/index-catalog.ts';
 import { SCRIPTS_LEVEL } from '#storage/keyspace/stored-scripts.ts';
 
 /** The newest readable version. A file is written in the oldest version that can represent its content. */
-export const FORMAT_VERSION = 9;
+export const FORMAT_VERSION = FORMAT_LEVEL + 1;
 export const MAGIC = utf8('HOLDSNAP');
 /** Magic and format version. */
 export const PREAMBLE_BYTES = 12;
