@@ -238,6 +238,11 @@ export const METRICS = {
     labels: ['capture', 'partition'],
     help: 'Age of the oldest unacknowledged event; 0 without a backlog.',
   },
+  captureCapacityLastsSeconds: {
+    type: 'gauge',
+    labels: ['capture', 'partition'],
+    help: 'How long the free capacity of a stream lasts if no group acknowledges, at the rate of the last one to two minutes; absent without recent events.',
+  },
   captureSlowestGroup: {
     type: 'gauge',
     labels: ['capture', 'partition', 'group'],

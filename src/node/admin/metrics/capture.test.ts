@@ -28,6 +28,7 @@ function report(slowestGroup: string, state: CaptureStatus['state'] = 'capturing
         backlogEvents: 7,
         backlogBytes: 700,
         backlogAgeMs: 1500,
+        lastsMs: 90_000,
         slowestGroup,
         gaps: 2,
       },
@@ -61,6 +62,7 @@ test('a primary has series for each capture and for each of its streams', () => 
     captureBacklogBytes: [{ labels, value: 700 }],
     captureBacklogAgeSeconds: [{ labels, value: 1.5 }],
     captureCapacityBytes: [{ labels, value: 1000 }],
+    captureCapacityLastsSeconds: [{ labels, value: 90 }],
     captureGapsTotal: [{ labels, value: 2 }],
     captureSlowestGroup: [{ labels: { ...labels, group: 'search' }, value: 1 }],
   });

@@ -31,6 +31,9 @@ export function captureMetrics(reports: readonly CaptureStatus[]): CaptureMetric
     captureBacklogBytes: byStream((one) => one.backlogBytes),
     captureBacklogAgeSeconds: byStream((one) => one.backlogAgeMs / 1000),
     captureCapacityBytes: byStream((one) => one.capacityBytes),
+    captureCapacityLastsSeconds: streams.flatMap(({ stream: { lastsMs }, labels }) =>
+      lastsMs === undefined ? [] : [{ labels, value: lastsMs / 1000 }],
+    ),
     captureGapsTotal: byStream((one) => one.gaps),
     captureStreamState: streams.flatMap(({ stream, labels }) =>
       STATES.map((state) => ({
