@@ -17,6 +17,7 @@ import {
   copyVectors,
   type DocumentReader,
   IndexingError,
+  IndexLimitError,
   loadSetting,
   MAX_INDEXED_BYTES,
   TOO_LARGE,
@@ -25,16 +26,23 @@ import { hasSortTerms, sortTermOf } from './sort-values.ts';
 
 /** The dictionary of the times at which documents must be read again. */
 export const EXPIRY_DICTIONARY = 0;
-/** The dictionary of the numbers of the INDEXMISSING fields that documents lack. */
+/** The dictionary of the numbers of the INDEXMISSING fields that documents lack, and of {@link unindexedTermOf}. */
 export const MISSING_DICTIONARY = 1;
 const FIRST_FIELD_DICTIONARY = 2;
-const MAX_TERMS = 32_768;
+const MAX_TERMS = 131_072;
 
 export function dictionaryOf(field: Field): number {
   return FIRST_FIELD_DICTIONARY + field.number;
 }
 
+/** Returns the term that marks the documents in which a field, or else the FILTER's input, exceeds a limit. */
+export function unindexedTermOf(field: Field | null): number {
+  return field === null ? -1 : -2 - field.number;
+}
+
 export interface AnalyzedDocument {
+  /** The last limit that the document exceeds; '' if it is indexed completely. */
+  limitError: string;
   /** By dictionary. Null separates the values of a TEXT field, so that no phrase spans two. */
   readonly terms: (TermValue | null)[][];
   /** By field number. */
@@ -49,14 +57,20 @@ export class Analyzer {
   readonly #filter: DocumentFilter | null;
   readonly #stopWords: ReadonlySet<string>;
   readonly #stemDictionaries: readonly number[];
-  /** These two belong to the document that is being analyzed. */
+  /** TEXT fields come last, so that long texts cannot use up the limits of the other fields. */
+  readonly #fields: readonly Field[];
+  /** These three belong to the document that is being analyzed. */
   #language: Language;
   #bytesLeft = 0;
+  #termsLeft = 0;
 
   constructor(schema: IndexSchema) {
     let count = FIRST_FIELD_DICTIONARY + schema.fields.length;
     this.#schema = schema;
     this.#filter = schema.filter === null ? null : new DocumentFilter(schema.filter, schema.fields);
+    this.#fields = schema.fields.toSorted(
+      (a, b) => Number(a.type === 'TEXT') - Number(b.type === 'TEXT'),
+    );
     this.#language = schema.language;
     this.#stopWords = stopWordsOf(schema);
     this.#stemDictionaries = schema.fields.map(({ type }) => (type === 'TEXT' ? count++ : -1));
@@ -73,27 +87,44 @@ export class Analyzer {
   empty(): AnalyzedDocument {
     const terms: AnalyzedDocument['terms'] = [];
     while (terms.length < this.dictionaryCount) terms.push([]);
-    return { terms, vectors: this.#schema.fields.map(() => []) };
+    return { limitError: '', terms, vectors: this.#schema.fields.map(() => []) };
   }
 
   /** Analyzes the open document. Returns null if the index's filter excludes it. Throws {@link IndexingError}. */
   analyze(reader: DocumentReader, key: () => string): AnalyzedDocument | null {
-    if (this.#filter?.accepts(reader, key) === false) return null;
-    this.#language = this.languageOf(reader);
     const document = this.empty();
-    let termCount = 0;
-    this.#bytesLeft = MAX_INDEXED_BYTES;
-    for (const field of this.#schema.fields) {
-      const exists = this.#addField(document, reader, field);
-      if (!exists && field.flags.has('INDEXMISSING'))
-        document.terms[MISSING_DICTIONARY].push(field.number);
-      termCount += document.terms[dictionaryOf(field)].length;
-      if (termCount > MAX_TERMS)
-        throw new IndexingError(field, `the document has more than ${MAX_TERMS} terms`);
+    try {
+      if (this.#filter?.accepts(reader, key) === false) return null;
+    } catch (error) {
+      markUnindexed(document, null, error);
     }
+    this.#language = this.languageOf(reader);
+    this.#bytesLeft = MAX_INDEXED_BYTES;
+    this.#termsLeft = MAX_TERMS;
+    for (const field of this.#fields) this.#addWithinLimits(document, reader, field);
     for (const [number, dictionary] of this.sortDictionaries)
       document.terms[dictionary].push(sortTermOf(reader, this.#schema.fields[number]));
     return document;
+  }
+
+  #addWithinLimits(document: AnalyzedDocument, reader: DocumentReader, field: Field): void {
+    const { terms } = document;
+    try {
+      const exists = this.#addField(document, reader, field);
+      if (!exists && field.flags.has('INDEXMISSING')) terms[MISSING_DICTIONARY].push(field.number);
+      this.#checkTerms(field, terms[dictionaryOf(field)].length);
+      this.#termsLeft -= terms[dictionaryOf(field)].length;
+    } catch (error) {
+      markUnindexed(document, field, error);
+      // Sorting uses the first number.
+      terms[dictionaryOf(field)].splice(field.type === 'NUMERIC' ? 1 : 0);
+      if (field.type === 'TEXT') terms[this.stemDictionaryOf(field)] = [];
+    }
+  }
+
+  #checkTerms(field: Field, count: number): void {
+    if (count > this.#termsLeft)
+      throw new IndexLimitError(field, `the document has more than ${MAX_TERMS} terms`);
   }
 
   /** Returns false if the document lacks the field. */
@@ -109,8 +140,8 @@ export class Analyzer {
     }
     const values = field.flags.has('NOINDEX') ? [] : reader.strings(field);
     for (const value of values ?? []) {
+      if (value.length > this.#bytesLeft) throw new IndexLimitError(field, TOO_LARGE);
       this.#bytesLeft -= value.length;
-      if (this.#bytesLeft < 0) throw new IndexingError(field, TOO_LARGE);
       if (field.type === 'TAG') addTags(document, field, value);
       else if (field.type === 'TEXT') this.#addText(document, field, value);
       // Object mappers store an empty string for a missing location.
@@ -128,7 +159,9 @@ export class Analyzer {
     ];
     if (words.length > 0) words.push(null);
     if (value === '' && field.flags.has('INDEXEMPTY')) words.push('');
-    for (const word of wordsOf(value, this.#stopWords, this.#language)) {
+    const added = wordsOf(value, this.#stopWords, this.#language);
+    this.#checkTerms(field, words.length + added.length);
+    for (const word of added) {
       words.push(word);
       for (const reduce of reductions) {
         const stem = reduce(word);
@@ -145,12 +178,20 @@ export class Analyzer {
   }
 }
 
+/** Rethrows any error other than {@link IndexLimitError}. */
+function markUnindexed(document: AnalyzedDocument, field: Field | null, error: unknown): void {
+  if (!(error instanceof IndexLimitError)) throw error;
+  document.terms[MISSING_DICTIONARY].push(unindexedTermOf(field));
+  document.limitError = error.message;
+}
+
 /** The term of a point is its cell, and that of a shape is its lowest x coordinate. */
 function locationTermOf(field: GeoField | ShapeField, value: string): number {
   if (field.type === 'GEOSHAPE') {
     const shape = parseShape(value);
     if (shape !== null) return shape.minX;
-    throw new IndexingError(
+    const isLarge = value.split(',', MAX_VERTICES + 1).length > MAX_VERTICES;
+    throw new (isLarge ? IndexLimitError : IndexingError)(
       field,
       `the value is not a POINT or a closed POLYGON of at most ${MAX_VERTICES} vertices`,
     );

@@ -4,7 +4,12 @@ import { isTrue } from '#engine/search/aggregate/functions.ts';
 import { SearchError } from '#engine/search/errors.ts';
 import type { Field } from '#engine/search/schema/schema.ts';
 import { parseNumber } from '#engine/search/text/numbers.ts';
-import { type DocumentReader, IndexingError, MAX_INDEXED_BYTES } from './document-reader.ts';
+import {
+  type DocumentReader,
+  IndexingError,
+  IndexLimitError,
+  MAX_SETTING_BYTES,
+} from './document-reader.ts';
 
 const KEY = '__key';
 const MAX_PROPERTIES = 16;
@@ -37,19 +42,19 @@ export class DocumentFilter {
 
   /** Tests the open document. Throws {@link IndexingError} if the expression fails. */
   accepts(reader: DocumentReader, key: () => string): boolean {
+    let Failure = IndexLimitError;
     try {
       const row = this.#identifiers.map((identifier) => {
         if (identifier === KEY) return key();
-        const value = reader.loadOperand(identifier, MAX_INDEXED_BYTES);
+        const value = reader.loadOperand(identifier, MAX_SETTING_BYTES);
         if (typeof value !== 'string' || !this.#numeric.has(identifier)) return value;
         const number = parseNumber(value);
         return Number.isNaN(number) ? value : number;
       });
+      Failure = IndexingError;
       return isTrue(this.#expression(row, { bytes: 0 }));
     } catch (error) {
-      throw error instanceof SearchError
-        ? new IndexingError({ name: 'FILTER' }, error.message)
-        : error;
+      throw error instanceof SearchError ? new Failure({ name: 'FILTER' }, error.message) : error;
     }
   }
 }

@@ -5,15 +5,20 @@ import { quoted, SearchError } from '#engine/search/errors.ts';
 import type { Field, VectorField } from '#engine/search/schema/schema.ts';
 
 /** The maximum size of the TEXT and TAG values of one document, which is indexed within one step. */
-export const MAX_INDEXED_BYTES = 256 * 1024;
+export const MAX_INDEXED_BYTES = 1024 * 1024;
+/** The maximum size of a value that a FILTER reads, or that sets a property such as the language. */
+export const MAX_SETTING_BYTES = 256 * 1024;
 export const TOO_LARGE = `the indexed values of the document exceed ${MAX_INDEXED_BYTES} bytes`;
 
-/** A value cannot be indexed, so the index omits its document. */
+/** A value does not fit its field. As in RediSearch, the index then omits the document. */
 export class IndexingError extends Error {
   constructor(field: Pick<Field, 'name'>, fault: string) {
     super(`cannot index field ${quoted(field.name)}: ${fault}`);
   }
 }
+
+/** A valid value exceeds a limit. The index keeps the document, and queries that depend on the value fail. */
+export class IndexLimitError extends IndexingError {}
 
 /**
  * The methods return null for a missing value. Those that take a field throw {@link IndexingError} if the value does
@@ -60,7 +65,7 @@ export function copyVectors(reader: DocumentReader, field: VectorField): Float32
 export function loadSetting(reader: DocumentReader, identifier: string | null): string | null {
   if (identifier === null) return null;
   try {
-    const bytes = reader.load(identifier, MAX_INDEXED_BYTES);
+    const bytes = reader.load(identifier, MAX_SETTING_BYTES);
     return bytes === null ? null : latin1(bytes);
   } catch (error) {
     if (error instanceof SearchError) return null;

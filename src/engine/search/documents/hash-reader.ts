@@ -9,6 +9,7 @@ import { MAX_NUMBER_BYTES, parseNumber } from '#engine/search/text/numbers.ts';
 import {
   type DocumentReader,
   IndexingError,
+  IndexLimitError,
   MAX_INDEXED_BYTES,
   TOO_LARGE,
 } from './document-reader.ts';
@@ -39,7 +40,7 @@ export class HashReader implements DocumentReader {
   strings(field: Field): string[] | null {
     const value = this.#find(field.identifier);
     if (value === null) return null;
-    if (value.length > MAX_INDEXED_BYTES) throw new IndexingError(field, TOO_LARGE);
+    if (value.length > MAX_INDEXED_BYTES) throw new IndexLimitError(field, TOO_LARGE);
     return [latin1(value)];
   }
 

@@ -16,6 +16,7 @@ import type { Field, VectorField } from '#engine/search/schema/schema.ts';
 import {
   type DocumentReader,
   IndexingError,
+  IndexLimitError,
   MAX_INDEXED_BYTES,
   TOO_LARGE,
 } from './document-reader.ts';
@@ -84,7 +85,7 @@ export class JsonReader implements DocumentReader {
     const { dimensions, elementType } = field;
     const texts = this.#valuesOf(field, MAX_VECTOR_TEXT_BYTES);
     if (texts.length > MAX_VECTORS)
-      throw new IndexingError(field, `the document has more than ${MAX_VECTORS} vectors`);
+      throw new IndexLimitError(field, `the document has more than ${MAX_VECTORS} vectors`);
     return texts.map((text) => {
       const vector = new Float32Array(dimensions);
       if (!readNumbers(text, vector))
@@ -153,10 +154,10 @@ export class JsonReader implements DocumentReader {
   #valuesOf(field: Field, maxBytes: number): Uint8Array[] {
     try {
       const texts = this.#matches(field.identifier, maxBytes);
-      if (texts === null) throw new IndexingError(field, TOO_LARGE);
+      if (texts === null) throw new IndexLimitError(field, TOO_LARGE);
       return texts.filter((text) => text[0] !== NULL);
     } catch (error) {
-      throw error instanceof JsonError ? new IndexingError(field, error.message) : error;
+      throw error instanceof JsonError ? new IndexLimitError(field, error.message) : error;
     }
   }
 

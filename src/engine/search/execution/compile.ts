@@ -20,11 +20,19 @@ import type { QueryContext } from './query-context.ts';
 import { numericMatcher, patternMatcher } from './range-matchers.ts';
 import { TermLookup } from './term-lookup.ts';
 import { anyTerm, phraseMatcher, tagsMatcher, wordMatcher } from './term-matchers.ts';
+import { guarded } from './unindexed.ts';
 import { vectorRangeMatcher } from './vector-matching.ts';
 
 export function compile(context: QueryContext, node: QueryNode): Matcher {
   // As in RediSearch, a condition on a field that is not indexed matches nothing.
   if ('field' in node && node.field.flags.has('NOINDEX')) return anyTerm([]);
+  const matcher = matcherOf(context, node);
+  return 'field' in node && node.kind !== 'missing'
+    ? guarded(context, node.field, matcher)
+    : matcher;
+}
+
+function matcherOf(context: QueryContext, node: QueryNode): Matcher {
   switch (node.kind) {
     case 'all':
       return fullScan(

@@ -12,6 +12,7 @@ import { Match } from './match.ts';
 import type { Matcher } from './matcher.ts';
 import type { QueryContext } from './query-context.ts';
 import { SCORERS } from './scorers.ts';
+import { refuseUnindexed } from './unindexed.ts';
 import { distanceOf, vectorScope } from './vector-matching.ts';
 
 /** Candidates are visited in runs of this length, which keeps most memory accesses sequential. */
@@ -50,10 +51,12 @@ class Execution {
 
   *run(): Steps<void> {
     const { knn } = this.#query;
+    yield* refuseUnindexed(this.#context, null, this.#matcher);
     if (knn === null) {
       yield* this.#forEachMatch((doc) => this.#emit(doc, 0));
       return;
     }
+    yield* refuseUnindexed(this.#context, knn.field, this.#matcher);
     yield* this.#context.trackChanges(this.#changed, this.#searchNeighbors(knn));
     for (let i = 0; i < this.#changed.size; i++) {
       this.#checkNeighbor(knn, this.#changed.at(i), Number.NaN);

@@ -184,7 +184,10 @@ export class IndexContents {
   #analyzeAndSetVectors(doc: number): AnalyzedDocument | null {
     try {
       const analyzed = this.analyzer.analyze(this.reader, () => this.documents.nameOf(doc));
-      if (analyzed !== null) this.vectors.set(doc, analyzed.vectors);
+      if (analyzed === null) return null;
+      this.vectors.set(doc, analyzed.vectors);
+      if (analyzed.limitError !== '')
+        this.#noteFailure(this.documents.keyOf(doc), analyzed.limitError);
       return analyzed;
     } catch (error) {
       if (!(error instanceof IndexingError)) throw error;

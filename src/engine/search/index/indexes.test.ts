@@ -81,14 +81,46 @@ test.each([
   ['not a number', { n: '1x' }],
   ['has 4 bytes, expected 8', { v: vectorOf(1) }],
   ['NaN', { v: vectorOf(1, Number.NaN) }],
-  ['exceed 262144 bytes', { t: 'x'.repeat(300_000) }],
-  ['more than 32768 terms', { t: 'x '.repeat(40_000) }],
 ])('an indexing failure omits the document: %s', (message, fields) => {
   const harness = filled(1);
   harness.put('k0', fields);
   expect(harness.keys('*')).toEqual([]);
   expect(harness.index.statistics()).toMatchObject({ failures: 1, lastErrorKey: 'k0', records: 0 });
   expect(harness.index.statistics().lastError).toContain(message);
+});
+
+test('large documents are found by each field, also if they are older than the index', () => {
+  const harness = filled(0);
+  harness.put('long', { n: 1, t: `${'agreement '.repeat(100_000)}signed` });
+  harness.put('wordy', { n: 1, t: `${'w '.repeat(130_000)}signed` });
+  harness.put('one-word', { n: 1, t: `${'x'.repeat(1_000_000)} signed` });
+  for (const query of ['@n==1', 'signed', 'sign*']) {
+    expect(harness.keys(query).toSorted()).toEqual(['long', 'one-word', 'wordy']);
+    harness.recreate();
+  }
+});
+
+test.each([
+  ['exceed 1048576 bytes', 'x'.repeat(3_000_000)],
+  ['more than 131072 terms', 'x '.repeat(300_000)],
+])('only queries that depend on a value beyond the limits fail: %s', (message, t) => {
+  const harness = filled(3);
+  harness.put('k0', { t });
+  expect(harness.keys('@n==0')).toEqual(['k0']);
+  expect(harness.keys('@n==1 word')).toEqual(['k1']);
+  expect(harness.index.statistics().lastError).toContain(message);
+  for (const query of ['word', '-word', 'absent', 'wo*', '@n==1 | absent'])
+    expect(() => harness.keys(query)).toThrow(/^ERR .* field .t. of key .k0., which is too large/);
+  harness.put('k0', { t: 'word' });
+  expect(harness.keys('word')).toEqual(['k0', 'k1', 'k2']);
+});
+
+test('a query fails if a matching document is too large for the FILTER of the index', () => {
+  const harness = new IndexHarness(`FILTER @t!="" ${SCHEMA}`);
+  harness.put('large', { n: 1, t: 'x'.repeat(300_000) });
+  harness.put('small', { n: 2, t: 'x' });
+  expect(harness.keys('@n==2')).toEqual(['small']);
+  expect(() => harness.keys('*')).toThrow(/FILTER of key .large./);
 });
 
 test('deleted keys count as free at once, and leave no index memory behind', () => {

@@ -76,10 +76,11 @@ function segmentChinese(run: string): string[] {
   const letters = text(fromLatin1(run));
   if (letters.length === run.length || letters.includes('\ufffd')) return [run];
   const wordSegmenter = (segmenter ??= new Intl.Segmenter('zh', { granularity: 'word' }));
-  return (letters.match(CLAUSES) ?? [])
-    .flatMap((clause) => [...wordSegmenter.segment(clause)])
-    .filter(({ isWordLike }) => isWordLike)
-    .map(({ segment }) => latin1(utf8(segment)));
+  return (letters.match(CLAUSES) ?? []).flatMap((clause) =>
+    [...wordSegmenter.segment(clause)]
+      .filter(({ isWordLike }) => isWordLike)
+      .map(({ segment }) => latin1(utf8(segment))),
+  );
 }
 
 export const ENGLISH: Language = {
