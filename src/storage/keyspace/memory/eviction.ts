@@ -7,6 +7,10 @@
  * approximate the order of all keys. The pool identifies keys by slot and hash, because records can move. The random
  * policies need no pool, and `volatile-ttl` normally takes the first key of the expiry heap. Choosing a key allocates
  * nothing.
+ *
+ * With data tiering, a shard can be below its capacity but above its resident limit. Evicting a cold key then frees
+ * only its stub, so a cold key is a candidate only if its stub is not much smaller than the average key. The other
+ * keys may be too rare for sampling, so a cursor finds them.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { Prng } from '#base/prng.ts';
@@ -14,6 +18,7 @@ import { DATABASE_MAP_TABLE, TABLE_COUNT, tableOf } from '#storage/keyspace/data
 import { EFFECT } from '#storage/keyspace/effects/effects.ts';
 import type { SlotIndex } from '#storage/keyspace/slot-index.ts';
 import type { Store } from '#storage/keyspace/store.ts';
+import { INDEX_BYTES } from './memory-use.ts';
 
 export const EVICTION_POLICIES = [
   'volatile-lru',
@@ -34,6 +39,12 @@ const POOL_SIZE = 16;
 const SAMPLES_PER_RECOUNT = 4096;
 /** Limit on retries, which skip slots that have become empty and records of dropped slots. */
 const MAX_ATTEMPTS = 64;
+/** At the resident limit, a stub must take this share of the average key's memory to be evicted. */
+const MIN_STUB_SHARE = 1 / 3;
+/** The cursor visits at most this many keys and tables for one eviction, which takes a few milliseconds. */
+const MAX_SCANNED = 65_536;
+/** Enough for the largest ordinary segment of a table. */
+const MAX_FOUND = 2048;
 
 export interface EvictionRules {
   readonly policy: EvictionPolicy;
@@ -52,6 +63,7 @@ export function isEvictionPolicy(name: string): name is EvictionPolicy {
 type EvictionStore = Pick<
   Store,
   | 'accessTimes'
+  | 'arena'
   | 'captures'
   | 'expiryOf'
   | 'forget'
@@ -63,6 +75,7 @@ type EvictionStore = Pick<
   | 'record'
   | 'records'
   | 'removeFor'
+  | 'stubs'
   | 'table'
 >;
 
@@ -85,6 +98,15 @@ export class Eviction {
   readonly #sums = new Int32Array(TABLE_COUNT);
   #index: SlotIndex | null = null;
   #samplesLeft = 0;
+
+  /** Cold keys that take less memory stay; 0 unless only the resident limit is exceeded. */
+  #minStubBytes = 0;
+  #cursorSlot = 0;
+  #cursorHash = 0;
+  /** The keys and tables that the cursor has visited in vain, and the memory in use meanwhile. */
+  #scanned = 0;
+  #scannedAtBytes = 0;
+  readonly #found = new Int32Array(MAX_FOUND);
 
   /** The slot of the record that was sampled. */
   #slot = 0;
@@ -125,9 +147,15 @@ export class Eviction {
 
   /** Evicts up to `maxKeys` keys, until usage is at most `limitBytes`. Returns false if no key is evictable. */
   slice(limitBytes: number, maxKeys: number): boolean {
-    const { memory } = this.#store;
+    const { memory, index } = this.#store;
     if (this.isDeferred) return this.hasCandidates;
     for (let left = maxKeys; left > 0 && memory.exceeds(limitBytes); left--) {
+      this.#minStubBytes =
+        memory.dataBytes > limitBytes
+          ? 0
+          : Math.ceil(
+              ((memory.usedBytes - memory.searchIndexBytes) / (index.size || 1)) * MIN_STUB_SHARE,
+            );
       if (!this.#evictOne()) return false;
     }
     return true;
@@ -149,6 +177,7 @@ export class Eviction {
   /** Locates and returns the record to evict; 0 if there is none. */
   #choose(): number {
     if (!this.hasCandidates) return 0;
+    if (this.#minStubBytes > 0) return this.#goToWorst();
     switch (this.#policy) {
       case 'volatile-ttl':
         return this.#goToFirstDue();
@@ -181,7 +210,13 @@ export class Eviction {
 
   #mayEvict(record: number): boolean {
     const store = this.#store;
+    if (this.#minStubBytes > 0 && this.#freesTooLittle(record)) return false;
     return !store.isKeptForWoken(record) && (store.captures?.mayEvict(record) ?? true);
+  }
+
+  #freesTooLittle(record: number): boolean {
+    const { arena, stubs } = this.#store;
+    return stubs.isStub(record) && arena.capacity(record) + INDEX_BYTES < this.#minStubBytes;
   }
 
   /** Locates a record. Returns false if it must stay, or if its slot was dropped, so that it is only in the heap. */
@@ -198,6 +233,7 @@ export class Eviction {
   #goToWorst(): number {
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       for (let i = 0; i < this.#samples; i++) this.#addCandidate(this.#sample());
+      if (this.#minStubBytes > 0 && attempt === 0) this.#scanForCandidates();
       while (this.#count > 0) {
         const at = --this.#count;
         const record = this.#find(this.#slots[at], this.#hashes[at]);
@@ -206,6 +242,30 @@ export class Eviction {
       }
     }
     return 0;
+  }
+
+  /** Fills the pool up to the sample size. After a round without a candidate, it waits until the memory in use changes. */
+  #scanForCandidates(): void {
+    const { index, memory, table } = this.#store;
+    const found = this.#found;
+    if (memory.usedBytes !== this.#scannedAtBytes) this.#scanned = 0;
+    this.#scannedAtBytes = memory.usedBytes;
+    const end = Math.min(this.#scanned + MAX_SCANNED, index.size + TABLE_COUNT);
+    while (this.#count < Math.min(this.#samples, POOL_SIZE) && this.#scanned < end) {
+      const slot = this.#cursorSlot;
+      const isEmpty = index.counts[slot] === 0 || slot === DATABASE_MAP_TABLE;
+      this.#cursorHash = isEmpty ? 0 : table.collect(index.rootOf(slot), this.#cursorHash, found);
+      const count = isEmpty ? 0 : found.indexOf(0);
+      this.#slot = slot;
+      for (let i = 0; i < count; i++)
+        if (!this.#onlyVolatile || this.#store.expiryOf(found[i]) !== 0)
+          this.#addCandidate(found[i]);
+      this.#scanned += count;
+      if (this.#cursorHash !== 0) continue;
+      this.#cursorSlot = (slot + 1) % TABLE_COUNT;
+      this.#scanned++;
+    }
+    if (this.#count > 0) this.#scanned = 0;
   }
 
   /** Returns the evictable record with this key hash in the slot, or 0. */

@@ -296,3 +296,59 @@ test.each([128, 1024, 4096])(
     expect(run.tier.pinsTooMuch).toBe(false);
   },
 );
+
+/** Returns a tier with 3,000 cold keys, and with values that cannot spill beyond its resident limit. */
+function fullOfLargeValues(): Tiered {
+  const run = new Tiered();
+  run.fill(3000);
+  for (let n = 0; run.keyspace.isWithin(Infinity); n++) {
+    run.set(`large${n}`, 'x'.repeat(SEGMENT_BYTES * 2));
+    run.settle();
+  }
+  return run;
+}
+
+function coldKeysOf(run: Tiered): number {
+  return Array.from({ length: 3000 }, (_, n) => run.isCold(`k${n}`)).filter(Boolean).length;
+}
+
+test.each(['allkeys-lru', 'allkeys-lfu', 'allkeys-random'] as const)(
+  'at the resident limit, %s evicts the large values and no cold key',
+  (policy) => {
+    const run = fullOfLargeValues();
+    const before = coldKeysOf(run);
+    run.keyspace.eviction.rules = { ...LRU, policy };
+    for (let n = 0; n < 50; n++) {
+      expect(run.keyspace.evictFor(Infinity)).toBe(true);
+      run.set(`more${n}`, 'x'.repeat(SEGMENT_BYTES * 2));
+      run.settle();
+    }
+    expect(before).toBeGreaterThan(2950);
+    expect(coldKeysOf(run)).toBeGreaterThanOrEqual(before);
+  },
+);
+
+test('at the resident limit, a write is refused if only cold keys could be evicted', () => {
+  const run = fullOfLargeValues();
+  for (let n = 0; n < 3000; n++) if (run.isCold(`k${n}`)) run.setExpiry(`k${n}`, 4e12);
+  run.settle();
+  run.keyspace.eviction.rules = { ...LRU, policy: 'volatile-ttl' };
+  expect(run.keyspace.evictFor(Infinity)).toBe(false);
+  expect(run.keyspace.statistics.evicted).toBe(0);
+});
+
+test('cold keys are evicted if their stubs fill the resident limit', () => {
+  const run = new Tiered();
+  for (let n = 0; run.keyspace.isWithin(Infinity); n++) {
+    run.set(`k${n}`, 'x'.repeat(200));
+    if (n % 200 === 0 || run.tier.mustWait) run.settle();
+  }
+  run.keyspace.eviction.rules = LRU;
+  const { coldKeys } = run.tier.statistics;
+  for (let n = 0; n < 2000; n++) {
+    expect(run.keyspace.isWithin(Infinity) || run.keyspace.evictFor(Infinity)).toBe(true);
+    run.set(`new${n}`, 'x');
+    if (n % 50 === 0) run.settle();
+  }
+  expect(run.tier.statistics.coldKeys).toBeLessThan(coldKeys - 500);
+});
