@@ -286,6 +286,7 @@ test('with --once, every other value that the cluster refuses ends the command w
   const refused = [
     [{ dataTiering: { capacity: '1Gi' } }, 'created without data tiering'],
     [{ changeCaptures: [{ name: 'orders', maxBytes: '4Gi' }] }, 'the captures reserve 4Gi'],
+    [{ snapshotName: 'monday' }, 'spec.snapshotName is not a Snapshot of an earlier cluster'],
     [{ parameters: { 'maxmemory-policy': 'newest' } }, "maxmemory-policy 'newest' must be"],
     [{ resources: { limits: { memory: '10Mi' } } }, 'limits.memory 10Mi is less than'],
   ] as const;

@@ -22,7 +22,7 @@ import { type ClusterContext, ClusterController } from './cluster-controller.ts'
 import { type PlaneContext, subjectOf } from './context.ts';
 import { FileStore, NAMESPACE } from './file-store.ts';
 import { reconcileGroups } from './groups.ts';
-import { checkPartitions, manifestObjects } from './manifest-objects.ts';
+import { checkPartitions, checkRestored, manifestObjects } from './manifest-objects.ts';
 import { type SnapshotContext, SnapshotController } from './snapshot-controller.ts';
 import { startInOrder, startOnFreePorts, type StartOptions } from './start-options.ts';
 
@@ -106,12 +106,14 @@ export class LocalControlPlane {
    * one of their clusters.
    */
   async follow(given: Manifests): Promise<void> {
-    const { directory, manifestsOnly = false, onEvent } = this.#options;
+    const { directory, manifestsOnly = false } = this.#options;
     const { manifests, unrestored } = manifestsOnly
       ? selfContained(given)
       : { manifests: given, unrestored: [] };
     const objects = manifestObjects(this.store, manifests, !manifestsOnly);
     checkPartitions(directory, manifests);
+    if (this.#options.clusterOptions?.bringContent === undefined)
+      checkRestored(directory, unrestored);
     const added = [...manifests.clusters.keys()].filter((name) => !this.#lockedClusters.has(name));
     if (manifestsOnly && added.length > 0) {
       this.#unlocks.push(await lockClusters(directory, added));
@@ -119,9 +121,6 @@ export class LocalControlPlane {
     }
     this.store.mirror(objects);
     this.#listed = manifests.clusters;
-    for (const name of unrestored.filter((one) => added.includes(one))) {
-      onEvent?.(name, { type: 'note', message: 'ignored fields: snapshotName' });
-    }
   }
 
   get directory(): string {

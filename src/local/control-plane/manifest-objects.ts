@@ -52,6 +52,17 @@ export function checkPartitions(directory: string, { clusters }: Manifests): voi
   if (problems.length > 0) throw new ManifestError(problems);
 }
 
+/** Throws {@link ManifestError} unless these clusters exist. Their Snapshots do not, so a new one would start empty. */
+export function checkRestored(directory: string, clusters: readonly string[]): void {
+  const problems = clusters
+    .filter((name) => intactState(clusterFiles(directory, name))?.serving === undefined)
+    .map(
+      (name) =>
+        `MemoryCluster/${name}: spec.snapshotName is not a Snapshot of an earlier cluster in the manifests: use "holdfast restore", or remove the field to start empty`,
+    );
+  if (problems.length > 0) throw new ManifestError(problems);
+}
+
 /** A truncated file can be valid, so a change must neither stop a cluster nor remove its authentication. */
 function refusedChanges(
   store: FileStore,

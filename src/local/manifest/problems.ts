@@ -69,7 +69,7 @@ export interface SelfContained {
 /**
  * Prepares manifests that run without stored objects, so that no object waits for one that never appears. Clusters
  * start in order, so a cluster can be restored only from a Snapshot of an earlier one. Any other `snapshotName` is
- * ignored, because a manifest keeps that field after its restore on Kubernetes. Throws {@link ManifestError}.
+ * removed, because a manifest keeps that field after its restore. Throws {@link ManifestError}.
  */
 export function selfContained(manifests: Manifests): SelfContained {
   const problems = [...manifests.snapshots.keys()].flatMap((name) =>
