@@ -124,12 +124,12 @@ test('the fence covers replicas, needs the token, and is removed by a restarted 
   expect((await run(replica, SETTINGS))[0]).toMatch(/\n0\r\n$/);
 });
 
-test('if one primary forbids the fence, the others stay writable', async () => {
+test('if one primary forbids the fence, the cutover is refused and the others stay writable', async () => {
   const source = await startTestSource({ mode: 'cluster' });
   await run(source.primaries[2], 'ACL SETUSER default -config|set');
   const target = await follow(source, { shards: 2 });
   await untilMatch(() => target.fence(), { result: 'refused', code: 'FenceForbidden' });
-  await untilMatch(() => target.fenceIfIdle(), { result: 'ready' });
+  await untilMatch(() => target.fenceIfIdle(), { result: 'refused', code: 'FenceForbidden' });
   expect(await run(source.primaries[0], 'INCR b')).toEqual([':1\r\n']);
   expect(target.status()?.fence).toBeUndefined();
 });
@@ -202,23 +202,22 @@ test('a fence that reaches its node after the removal is reported and removed', 
 });
 
 test.each(['cluster', 'sentinel'] as const)(
-  '%s: if a replica is down, a required fence is refused, and the default one names the replica',
+  '%s: if a replica is down, the fence is refused',
   async (mode) => {
     const source = await startTestSource({ mode, hasReplicas: true, password: 'secret' });
-    const [down, ...others] = source.replicas;
+    const [down] = source.replicas;
     if (source.sentinel) await untilReply(source.sentinel, 'SENTINEL REPLICAS shop', /slave/);
     const target = await follow(source, { shards: mode === 'cluster' ? 2 : 1 });
     await down.stop();
-    await untilMatch(() => target.fence(), {
-      result: 'refused',
-      code: 'FenceIncomplete',
-      message: expect.stringContaining(addressOf(down)),
-    });
-    expect(await minReplicasOf(source.primaries[0])).toBe('0');
-    await target.unfence();
-    await untilMatch(() => target.fenceIfIdle(), { result: 'ready', isFenced: true });
-    expect(target.status()?.fence?.split('could not be fenced: ')[1]).toBe(addressOf(down));
-    for (const node of others) expect(await minReplicasOf(node)).toBe('1000000');
+    for (const cutover of [() => target.fence(), () => target.fenceIfIdle()]) {
+      await untilMatch(cutover, {
+        result: 'refused',
+        code: 'FenceIncomplete',
+        message: expect.stringContaining(addressOf(down)),
+      });
+      expect(await minReplicasOf(source.primaries[0])).toBe('0');
+      await target.unfence();
+    }
   },
 );
 
@@ -226,15 +225,11 @@ test('the fence is incomplete if Sentinel does not list the replicas', async () 
   const { config, primaries, sentinel } = await startTestSource({ mode: 'sentinel' });
   await sentinel?.client.call('ACL', 'SETUSER', 'default', '-sentinel|replicas');
   const fence = new Fence(config, 'shop');
-  const set = (needsAll: boolean) =>
-    fence.set(primaries.map(addressOf), addressOf(config), needsAll);
-  await expect(set(true)).rejects.toMatchObject({
+  await expect(fence.set(primaries.map(addressOf), addressOf(config))).rejects.toMatchObject({
     code: 'FenceIncomplete',
     message: expect.stringContaining('sentinel|replicas'),
   });
-  await set(false);
-  expect(fence.undo).toContain(`${addressOf(config)} did not list the replicas`);
-  expect(await minReplicasOf(primaries[0])).toBe('1000000');
+  expect(await minReplicasOf(primaries[0])).toBe('0');
 });
 
 test('the fence is refused while a source behind Sentinel has two primaries', async () => {

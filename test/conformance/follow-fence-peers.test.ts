@@ -8,10 +8,10 @@ import { run, startTestSource } from './following.ts';
 import { type SourceNode, startSentinel, type TestSource, untilReply } from './redis-sources.ts';
 
 /** Returns the report of the fence. */
-async function setFence({ config, primaries }: TestSource, { needsAll = true } = {}) {
+async function setFence({ config, primaries }: TestSource) {
   const addresses = primaries.map(({ port }) => `${config.host}:${port}`);
   const fence = new Fence(config, 'shop');
-  await fence.set(addresses, `${config.host}:${config.port}`, needsAll);
+  await fence.set(addresses, `${config.host}:${config.port}`);
   return fence.undo;
 }
 
@@ -75,17 +75,12 @@ test.each([
     fault: 'forbids the query',
     apply: (peer: SourceNode) => run(peer, 'ACL SETUSER default -sentinel'),
   },
-])(
-  'if a Sentinel $fault, a required fence is refused, and the default one names it',
-  async ({ apply }) => {
-    const { source, peer } = await withTwoSentinels();
-    await apply(peer);
-    await expect(setFence(source)).rejects.toMatchObject(refusalFor(peer));
-    expect(await write(source.primaries[0])).toMatch(/^\+OK/);
-    expect(await setFence(source, { needsAll: false })).toContain(`:${peer.port} did not list`);
-    expect(await write(source.primaries[0])).toMatch(/^-NOREPLICAS/);
-  },
-);
+])('if a Sentinel $fault, the fence is refused', async ({ apply }) => {
+  const { source, peer } = await withTwoSentinels();
+  await apply(peer);
+  await expect(setFence(source)).rejects.toMatchObject(refusalFor(peer));
+  expect(await write(source.primaries[0])).toMatch(/^\+OK/);
+});
 
 test('Sentinels may use different addresses for the primary', async () => {
   const { source, peer } = await withTwoSentinels({ hasReplicas: false });
@@ -121,7 +116,5 @@ test('another source that a former peer monitors under the same name stays writa
   await run(peer, 'SENTINEL REMOVE shop', `SENTINEL MONITOR shop 127.0.0.1 ${other.port} 1`);
   await untilReply(peer, 'SENTINEL MASTER shop', /runid\r\n\$40/);
   await expect(setFence(source)).rejects.toMatchObject(refusalFor(peer));
-  await setFence(source, { needsAll: false });
-  expect(await write(source.primaries[0])).toMatch(/^-NOREPLICAS/);
   expect(await write(other)).toMatch(/^\+OK/);
 });

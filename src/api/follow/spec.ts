@@ -31,6 +31,9 @@ const redis = object('A Redis or Valkey to migrate from. Only a new cluster can 
       text('The name under which Sentinel monitors the primary.', { minLength: 1, maxLength: 253 }),
     ),
   }),
+  skipIndexes: flag(
+    'If true, the cluster can be promoted although it lacks search indexes or dictionaries of the source. status.follow.findings names them.',
+  ),
   spoolSize: quantity(
     'The size of the volume that buffers the RDB files and commands of the source. Defaults to spec.storage.size ' +
       'for each shard. It can only be increased.',

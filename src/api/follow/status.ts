@@ -7,7 +7,7 @@ import type { ValueOf } from '#api/schema/schema.ts';
 export const FORCE = 'force';
 /** The argument that first makes writes to a Redis source fail. */
 export const FENCE = 'fence';
-/** The argument that leaves a Redis source writable. By default, it is fenced once it is idle, if it permits that. */
+/** The argument that leaves a Redis source writable. By default, it is fenced once it is idle. */
 export const NO_FENCE = 'no-fence';
 /** The value of `fence` if the source may be fenced, but the nodes and their previous settings are unknown. */
 export const UNKNOWN_FENCE = 'restore min-replicas-to-write on each node with CONFIG SET';

@@ -17,7 +17,7 @@ import type { FenceMode, Source, SourceContext } from '#replicator/target/source
 import { StopFollowing } from '#replicator/target/stop.ts';
 import type { Target } from '#replicator/target/target.ts';
 import { Applier } from './applier.ts';
-import { checkCutover, FENCE_FORBIDDEN, NOT_CONNECTED } from './cutover/check.ts';
+import { checkCutover, NOT_CONNECTED } from './cutover/check.ts';
 import { AliasNames } from './definitions/aliases.ts';
 import { readDefinitions } from './definitions/read.ts';
 import { DEFINITIONS_STREAM, DefinitionSync } from './definitions/sync.ts';
@@ -29,9 +29,6 @@ import { Receiver } from './receiver.ts';
 import { ReceiverGroup, type SourceStream } from './receiver-group.ts';
 import { runAll } from './tasks.ts';
 
-/** A check that includes a refused fence can exceed its time limit, so the following checks omit the fence. */
-const FENCE_RETRY_MS = 30_000;
-
 export class RedisSource implements Source {
   readonly fence: Fence;
   readonly #config: RedisSourceConfig;
@@ -39,7 +36,6 @@ export class RedisSource implements Source {
   #group: ReceiverGroup | null = null;
   #definitions: DefinitionSync | null = null;
   #appliers: readonly Applier[] = [];
-  #unfencedUntilMs = 0;
 
   constructor(config: RedisSourceConfig, context: SourceContext) {
     this.#config = config;
@@ -126,13 +122,10 @@ export class RedisSource implements Source {
   async cutover(target: Target, fenceMode: FenceMode = 'never'): Promise<CutoverResult> {
     const [group, definitions] = [this.#group, this.#definitions];
     if (group === null || definitions === null) return NOT_CONNECTED;
-    const needsFullFence = fenceMode === 'always';
     const check = (fence: Fence | null): Promise<CutoverResult> =>
-      checkCutover({ config: this.#config, group, target, definitions, fence, needsFullFence });
-    if (needsFullFence) return await check(this.fence);
-    if (fenceMode === 'never' || performance.now() < this.#unfencedUntilMs)
-      return await check(null);
-    if (!this.fence.isSet) {
+      checkCutover({ config: this.#config, group, target, definitions, fence });
+    if (fenceMode === 'never') return await check(null);
+    if (fenceMode === 'if-idle' && !this.fence.isSet) {
       const untilMs = performance.now() + CUTOVER_TIMEOUT_MS;
       const unfenced = await check(null);
       if (unfenced.result !== 'ready') return unfenced;
@@ -140,10 +133,7 @@ export class RedisSource implements Source {
       if (performance.now() >= untilMs) return NOT_CONNECTED;
     }
     // No idle time excludes a client that writes more rarely.
-    const fenced = await check(this.fence);
-    if (fenced.result !== 'refused' || fenced.code !== FENCE_FORBIDDEN) return fenced;
-    this.#unfencedUntilMs = performance.now() + FENCE_RETRY_MS;
-    return await check(null);
+    return await check(this.fence);
   }
 
   async close(): Promise<void> {

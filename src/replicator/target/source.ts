@@ -13,7 +13,7 @@ export interface SourceContext {
   onProgress(doneBytes: number, totalBytes: number): void;
 }
 
-/** `if-idle`: only after a check without the fence has passed, and only if the source permits the fence. */
+/** `if-idle`: only after a check without the fence has passed. */
 export type FenceMode = 'never' | 'if-idle' | 'always';
 
 /** Makes writes to the source fail during a cutover. */

@@ -17,7 +17,7 @@ const UNFENCED =
 const PROMOTE_OPTIONS = {
   fence: {
     type: 'boolean',
-    help: 'Fence a Redis source at once, even if clients still write, and fail if any of its nodes cannot be fenced.',
+    help: 'Fence a Redis source at once, even if clients still write.',
   },
   'no-fence': {
     type: 'boolean',
@@ -36,7 +36,7 @@ export const promote: Subcommand = {
   synopsis: 'promote CLUSTER [--fence | --no-fence | --force] [--yes]',
   description: [
     'Make a following cluster writable, as soon as it has all writes of its source. First stop all writes to a Redis source, or `demote` a Holdfast source. If the cluster cannot catch up within a minute, the command fails and changes nothing.',
-    'The command waits until a Redis source has been idle for twice the longest gap between its recent writes. It then fences the source with `min-replicas-to-write`, so that late writes fail, and prints how to undo that. A failed promotion removes the fence. If the source forbids `CONFIG SET`, it stays writable, and the command reports that.',
+    'The command waits until a Redis source has been idle for twice the longest gap between its recent writes. It then fences the source with `min-replicas-to-write`, so that late writes fail, and prints how to undo that. A failed promotion removes the fence. If a node of the source cannot be fenced, for example because it forbids `CONFIG SET`, the command fails unless you add `--no-fence`.',
     'Use `--force` if the source is lost, or to cancel the switchover of a demoted cluster. It is refused if the other cluster of a switchover is known to be writable. The command reports which writes may be missing and whether keys will be evicted, before the confirmation and after the promotion.',
     'Ctrl-C withdraws the request, unless the promotion has begun.',
   ],
@@ -86,7 +86,7 @@ async function runPromote(kube: Clusters, name: string, options: ParsedFlags): P
 async function declinesFence({ source }: FollowView, options: ParsedFlags): Promise<boolean> {
   if (options['yes'] === true) return false;
   return await ask(
-    `${source} will be fenced if it permits that, so that late writes fail instead of being lost. Leave it writable instead?`,
+    `${source} will be fenced, so that late writes fail instead of being lost. Leave it writable instead?`,
   );
 }
 

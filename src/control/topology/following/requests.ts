@@ -75,6 +75,11 @@ export function promote(
   if (blocker !== null) return refused(blocker.message);
   if (argument === FENCE && inputs.spec.follow?.redis === undefined)
     return refused('only a Redis source can be fenced; demote a Holdfast source instead');
+  const skipped = replicatorOf(inputs.observed, status)?.findings.find(
+    ({ code }) => code === 'IndexesSkipped',
+  );
+  if (skipped !== undefined && inputs.spec.follow?.redis?.skipIndexes !== true)
+    return refused(clipped(`set spec.follow.redis.skipIndexes to accept that ${skipped.message}`));
   const noRoom = whyNoRoom(inputs);
   if (noRoom !== '') return refused(`${noRoom}, or force the promotion`);
   return awaitCutover(inputs, status, token, argument === FENCE);

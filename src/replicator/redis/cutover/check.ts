@@ -17,7 +17,6 @@ const POLL_MS = 5;
 const IDLE_POLL_MS = 100;
 /** Writes fail while the target catches up, so a larger lag delays the fence. */
 const MAX_LAG_TO_FENCE_MS = 15_000;
-export const FENCE_FORBIDDEN = 'FenceForbidden';
 
 const waiting = (code: string, message: string): CutoverResult => ({
   result: 'waiting',
@@ -47,8 +46,6 @@ export interface Cutover {
   readonly definitions: DefinitionSync;
   /** null if the clients must have stopped by themselves. */
   readonly fence: Fence | null;
-  /** True if the fence must also cover every known replica. */
-  readonly needsFullFence: boolean;
 }
 
 export async function checkCutover(cutover: Cutover): Promise<CutoverResult> {
@@ -103,7 +100,7 @@ function catchingUp({ error }: Target): CutoverResult {
 
 /** Returns null once the source is fenced. */
 async function setFence(
-  { group, target, definitions, needsFullFence }: Cutover,
+  { group, target, definitions }: Cutover,
   fence: Fence,
 ): Promise<CutoverResult | null> {
   const receivers = group.streams.map(({ receiver }) => receiver);
@@ -117,7 +114,6 @@ async function setFence(
     await fence.set(
       receivers.map(({ address }) => address),
       group.contact,
-      needsFullFence,
     );
     return null;
   } catch (error) {
@@ -126,8 +122,8 @@ async function setFence(
     if (!(error instanceof ReplyError)) throw error;
     return {
       result: 'refused',
-      code: FENCE_FORBIDDEN,
-      message: `the source forbids the fence: grant +config|get +config|set, or stop the clients and promote without --fence (${error.message})`,
+      code: 'FenceForbidden',
+      message: `the source forbids the fence: grant +config|get +config|set, or stop the clients and promote with --no-fence (${error.message})`,
     };
   }
 }

@@ -20,8 +20,7 @@ import {
 } from './node-fence.ts';
 
 const SHOWN_NODES = 8;
-/** An optional view gets less time, because an unreachable peer delays every check. */
-const VIEW_TIMEOUT_MS = { required: 5000, optional: 2000 };
+const VIEW_TIMEOUT_MS = 5000;
 const REPAIR_OR_REMOVE =
   'repair it, or stop it permanently and run CLUSTER FORGET on every node or SENTINEL RESET on every Sentinel';
 
@@ -46,9 +45,6 @@ export class Fence implements SourceFence {
   readonly #operations = new Sequence();
   readonly #stores = new Sequence();
   #nodes: FencedNodes = {};
-  #unfencedReplicas: readonly string[] = [];
-  /** The Sentinels or cluster nodes that may know further replicas. */
-  #missingViews: readonly string[] = [];
   #pendingSets = 0;
   #isRemoved = false;
   #setting: { readonly key: string; readonly result: Promise<void> } | null = null;
@@ -71,11 +67,7 @@ export class Fence implements SourceFence {
     );
     if (groups.size === 0)
       return this.#pendingSets > 0 ? `restore ${MIN_REPLICAS} on each node` : '';
-    const steps = [...groups].map(([commands, nodes]) => `run ${commands} on ${list(nodes)}`);
-    if (this.#unfencedReplicas.length > 0)
-      steps.push(`these replicas could not be fenced: ${list(this.#unfencedReplicas)}`);
-    if (this.#missingViews.length > 0) steps.push(notListed(this.#missingViews));
-    return steps.join('; ');
+    return [...groups].map(([commands, nodes]) => `run ${commands} on ${list(nodes)}`).join('; ');
   }
 
   async accepts(token: string): Promise<boolean> {
@@ -86,15 +78,14 @@ export class Fence implements SourceFence {
   }
 
   /**
-   * Fences the replicas and then the primaries, so that a faulty replica interrupts no writes. If a primary
+   * Fences all known replicas and then the primaries, so that a faulty replica interrupts no writes. If a primary
    * refuses, it removes the fence and rejects with the ReplyError. A repeated call joins the running one, because a
    * queue of slow calls would delay every result beyond the time limit of its check.
    *
    * @param contact the address of a Sentinel or of any node
-   * @param needsAll true if every known replica must be fenced
    */
-  set(primaries: readonly string[], contact: string, needsAll = false): Promise<void> {
-    const key = [needsAll, ...primaries].join();
+  set(primaries: readonly string[], contact: string): Promise<void> {
+    const key = primaries.join();
     if (this.#setting?.key === key) return this.#setting.result;
     this.#isRemoved = false;
     this.#pendingSets++;
@@ -103,7 +94,7 @@ export class Fence implements SourceFence {
       await this.#onPrimaries(spool, primaries, async (connection, address) => {
         states.set(address, await stateOf(connection));
       });
-      await this.#setOnReplicas(spool, states, contact, needsAll);
+      await this.#setOnReplicas(spool, states, contact);
       await this.#onPrimaries(spool, primaries, (connection, address) =>
         this.#setOn(connection, address, spool),
       );
@@ -125,15 +116,13 @@ export class Fence implements SourceFence {
     spool: Spool,
     primaries: ReadonlyMap<string, NodeState>,
     contact: string,
-    needsAll: boolean,
   ): Promise<void> {
-    const timeoutMs = VIEW_TIMEOUT_MS[needsAll ? 'required' : 'optional'];
     const { candidates: listed, missingViews } = await failoverCandidates(
       this.#config,
       contact,
-      timeoutMs,
+      VIEW_TIMEOUT_MS,
     );
-    if (needsAll && missingViews.size > 0) {
+    if (missingViews.size > 0) {
       const [[address, reason]] = missingViews;
       const isReplica = listed.some((node) => node.address === address);
       throw isReplica ? unfencedReplica(address, reason) : missingView(address, reason);
@@ -145,8 +134,6 @@ export class Fence implements SourceFence {
     ];
     // The address of a failed node may belong to another server by now.
     const tried = new Set(candidates.flatMap(({ address, isDown }) => (isDown ? [] : address)));
-    // An unreachable replica delays only the first check, and the report names it.
-    if (!needsAll) for (const address of this.#unfencedReplicas) tried.delete(address);
     const errors = await this.#onEach([...tried], async (connection, address) => {
       // A primary may be listed under a second address.
       const { runId } = await stateOf(connection);
@@ -160,10 +147,8 @@ export class Fence implements SourceFence {
     const unfenced = [...new Set(candidates.map(({ address }) => address))]
       .filter((address) => !tried.has(address) || errors.has(address))
       .sort();
-    if (needsAll && unfenced.length > 0)
+    if (unfenced.length > 0)
       throw unfencedReplica(unfenced[0], errors.get(unfenced[0])?.message ?? REPORTED_DOWN);
-    this.#unfencedReplicas = unfenced;
-    this.#missingViews = [...missingViews.keys()].filter((one) => !unfenced.includes(one)).sort();
   }
 
   #setOn(connection: Connection, address: string, spool: Spool): Promise<void> {
@@ -174,8 +159,6 @@ export class Fence implements SourceFence {
   }
 
   async #remove(spool: Spool): Promise<void> {
-    this.#unfencedReplicas = [];
-    this.#missingViews = [];
     await this.#onEach(Object.keys(this.#nodes), (connection, address) =>
       unfenceNode(connection, this.#nodes[address], (node) => this.#put(spool, address, node)),
     );
@@ -236,12 +219,8 @@ function unfencedReplica(address: string, reason: string): FenceRefusal {
 function missingView(address: string, reason: string): FenceRefusal {
   return new FenceRefusal(
     'FenceIncomplete',
-    `${notListed([address])}: ${REPAIR_OR_REMOVE} (${reason})`,
+    `${address} did not list the replicas, so some may stay writable: ${REPAIR_OR_REMOVE} (${reason})`,
   );
-}
-
-function notListed(addresses: readonly string[]): string {
-  return `${list(addresses)} did not list the replicas, so some may stay writable`;
 }
 
 function list(nodes: readonly string[]): string {

@@ -424,6 +424,18 @@ describe('a promotion with a fence', () => {
     expect(cluster.settle().status.follow).toMatchObject({ phase: 'promoted', fence: UNDO });
   });
 
+  test('is refused while search indexes are skipped, unless the spec accepts that', () => {
+    const cluster = fencing().request('promote', 'fence@1');
+    const finding = { severity: 'warning', code: 'IndexesSkipped', message: 'places' } as const;
+    cluster.replicator = replicatorStatus({ fence: UNDO, findings: [finding] });
+    cluster.cutover = READY;
+    expect(cluster.settle().status.follow?.phase).toBe('following');
+    expect(cluster.result('promote')).toMatch(/skipIndexes.* places/);
+    cluster.spec = { follow: { redis: { ...REDIS_SPEC.follow.redis, skipIndexes: true } } };
+    cluster.cutover = { ...READY, request: '2' };
+    expect(cluster.request('promote', 'fence@2').settle().status.follow?.phase).toBe('promoted');
+  });
+
   test('is refused for a standby', () => {
     const cluster = new FollowingCluster(1).request('promote', 'fence@1');
     cluster.settle();
