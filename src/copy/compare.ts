@@ -48,7 +48,6 @@ export interface CompareOptions {
   readonly skipsIndexes?: boolean;
   readonly onProgress?: (line: string) => void;
   /** Receives a message about data that cannot be compared. */
-  readonly onWarning?: (message: string) => void;
   /** Receives the source's keys that differ, before they are compared a second time. */
   readonly repair?: (keys: readonly Key[]) => Promise<void>;
   /** The same for the keys that only the target has. */
@@ -121,7 +120,7 @@ export function targetDisturbances(
 /** Compares function libraries and search indexes. */
 export async function compareDefinitions(
   sides: Sides,
-  { onWarning, skipsIndexes }: CompareOptions,
+  { skipsIndexes }: CompareOptions,
   result: Comparison,
 ): Promise<void> {
   for (const [name, difference] of await retrying(sides, () => compareLibraries(sides)))
@@ -129,9 +128,7 @@ export async function compareDefinitions(
   if (skipsIndexes === true) return;
   for (const [name, difference] of await retrying(sides, () => compareIndexes(sides)))
     record(result, difference, `index ${quote(name)}`);
-  for (const [name, difference] of await retrying(sides, () =>
-    compareDictionaries(sides, onWarning),
-  ))
+  for (const [name, difference] of await retrying(sides, () => compareDictionaries(sides)))
     record(result, difference, `dictionary ${quote(name)}`);
   const detail =
     'the target cannot read it as suggestions; to accept a sorted set, add --skip-indexes';

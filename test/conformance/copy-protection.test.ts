@@ -358,3 +358,13 @@ test('the command copies JSON values from several shards over TLS', async () => 
   const copied = documents.map((_, i) => target.call('JSON.GET', `doc:${i}`));
   expect(await Promise.all(copied)).toEqual(documents);
 });
+
+test('values whose listpacks differ between servers are copied without RESTORE', async () => {
+  const [source, target] = await Promise.all([redis(), redis()]);
+  const value = 'x'.repeat(16_378);
+  await source.admin.xadd('stream', '1-1', 'body', value);
+  await source.admin.rpush('list', 'a', value, 'b');
+  expect(await copier(source, target)({})).toMatchObject(COMPLETE);
+  expect(await target.admin.info('commandstats')).not.toContain('cmdstat_restore');
+  expect(await target.admin.xrange('stream', '-', '+')).toEqual([['1-1', ['body', value]]]);
+});

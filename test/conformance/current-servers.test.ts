@@ -188,6 +188,14 @@ for (const name of ['redis-7.2', 'redis-8.8', 'valkey-9.1'] as const) {
       await expectSame(call);
     });
 
+    test('it rejects a payload of Holdfast on which it could crash', async () => {
+      const { call } = holdfast(name);
+      await fill(call, [['XADD', 'boundary', '1-1', 'f', 'x'.repeat(BOUNDARY_BYTES)]]);
+      const payload = bulkContent(await call(['DUMP', 'boundary'])) ?? '';
+      expect(await real(['RESTORE', 'new', '0', payload])).toMatch(/^-ERR DUMP payload version/);
+      expect(await call(['RESTORE', 'new', '0', payload])).toBe(OK);
+    });
+
     test('function payloads restore in both directions', async () => {
       const theirs = fromLatin1(bulkContent(await real(['FUNCTION', 'DUMP'])) ?? '');
       const sources = readFunctionPayload(theirs, 0, theirs.length);

@@ -19,7 +19,9 @@ const MAX_COMPARISONS = 5;
 export interface CopySteps {
   readonly workers: Workers;
   readonly comparison: CompareOptions &
-    Required<Pick<CompareOptions, 'repair' | 'onWarning' | 'onProgress'>>;
+    Required<Pick<CompareOptions, 'repair' | 'onProgress'>> & {
+      readonly onWarning: (message: string) => void;
+    };
   /** The copy has no record of the target's keys, so only events can show that one was deleted. */
   readonly needsAllEvents: boolean;
   /** Copies some of the changed keys, and returns them. */

@@ -12,8 +12,8 @@ import type { Confirm } from '#copy/guard.ts';
 
 const WORDS_PER_COMMAND = 4096;
 const NOT_LISTED =
-  'the source may have spelling dictionaries, which it cannot list, so they are neither copied nor compared: ' +
-  'transfer each one with FT.DICTDUMP and FT.DICTADD';
+  'the source uses spelling dictionaries but cannot list them, so they are neither copied nor compared: ' +
+  'transfer each one with FT.DICTDUMP and FT.DICTADD, and add --skip-indexes';
 
 interface DictionaryPair {
   readonly name: string;
@@ -55,19 +55,17 @@ async function pairDictionaries(
   return pairs;
 }
 
-export async function compareDictionaries(
-  sides: Sides,
-  warn?: (message: string) => void,
-): Promise<Map<string, Difference>> {
+export async function compareDictionaries(sides: Sides): Promise<Map<string, Difference>> {
   const { source } = sides;
   const names = await dictionaryNames(source);
+  const differences = new Map<string, Difference>();
   if (names === null) {
     const infos = await Promise.all(
       source.topology.primaries.map(({ address }) => source.call(address, 0, ['INFO', 'all'])),
     );
-    if (infos.some((info) => usesDictionaries(new Info(info)))) warn?.(NOT_LISTED);
+    if (infos.some((info) => usesDictionaries(new Info(info))))
+      differences.set('*', { kind: 'unknown', detail: NOT_LISTED });
   }
-  const differences = new Map<string, Difference>();
   for (const { name, missing, extra } of await pairDictionaries(sides, names ?? [])) {
     const word = missing.at(0) ?? extra.at(0);
     if (word === undefined) continue;

@@ -1,10 +1,12 @@
 /** Compares or copies one key of any type, with its expiry time. */
+import { fromLatin1 } from '#base/bytes.ts';
 import { contrast } from '#base/printable.ts';
 import type { Key, KeyAccess, Sides } from '#copy/client/client.ts';
 import type { Difference } from '#copy/difference.ts';
 import { ifSupported, orNull, ReplyError } from '#clients/redis/errors.ts';
 import { NoDatabaseError } from '#copy/errors.ts';
 import type { Confirm } from '#copy/guard.ts';
+import { isPortablePayload } from '#storage/rdb/portability.ts';
 import { BLOOM_FILTER, fullBytesOf } from './bloom.ts';
 import { findHiddenExpiry } from './hidden-expiry.ts';
 import { JSON_DOCUMENT } from './json.ts';
@@ -170,7 +172,7 @@ async function rebuild(
   }
 }
 
-/** Returns false if a side forbids its command, or if the target does not accept the payload. */
+/** Returns false if a side forbids its command, or if the target does not accept the payload or could crash on it. */
 async function restore(
   { source, target }: Transfer,
   expiresAtMs: number,
@@ -179,6 +181,7 @@ async function restore(
 ): Promise<boolean> {
   const payload = await orNull(source<string | null>('DUMP'));
   if (payload === null || payload.length > maxBytes) return false;
+  if (!isPortablePayload(fromLatin1(payload))) return false;
   await confirm();
   const restoring = target('RESTORE', Math.max(expiresAtMs, 0), payload, 'REPLACE', 'ABSTTL');
   return (await orNull(restoring, ({ code }) => code === 'ERR' || code === 'NOPERM')) !== null;

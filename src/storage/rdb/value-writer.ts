@@ -8,8 +8,12 @@ import { invariant } from '#base/invariant.ts';
 import { hasCodec, MODULE_CODECS, type ModuleName, type ModuleWriter } from './modules/codecs.ts';
 import { writeLength } from './lengths.ts';
 import { endPayload } from './payload.ts';
+import { isPortablePart } from './portability.ts';
 import { type SeenTimes, StreamWriter } from './stream-writer.ts';
 import { RDB_TYPE, STREAM_TYPES, WRITTEN_RDB_TYPES } from './value-types.ts';
+
+/** Redis and Valkey reject a payload of this version instead of crashing on it (portability.ts). Holdfast accepts it. */
+const UNPORTABLE_VERSION = 79;
 
 export class ValueWriter {
   /** True if the output would exceed the size limit. The caller must then discard it. */
@@ -18,6 +22,7 @@ export class ValueWriter {
   readonly #maxBytes: number;
   readonly #stream: StreamWriter | null;
   readonly #module: ModuleWriter | null;
+  #isPortable = true;
 
   constructor(
     out: ByteWriter,
@@ -66,6 +71,7 @@ export class ValueWriter {
     const stream = this.#stream;
     invariant(stream !== null, 'only a stream has parts');
     if (stream.length + part.length > this.#maxBytes) this.overflowed = true;
+    this.#isPortable &&= isPortablePart(part);
     if (!this.overflowed) stream.add(part);
   }
 
@@ -77,7 +83,7 @@ export class ValueWriter {
     }
     if (this.overflowed) return;
     this.#stream?.finish(this.#out, seenAtMs);
-    endPayload(this.#out);
+    endPayload(this.#out, this.#isPortable ? undefined : UNPORTABLE_VERSION);
   }
 
   #string({ view, start, end }: ByteRange): void {

@@ -2,7 +2,7 @@
 import { wantsJson, writeJson } from '#cli/kube.ts';
 import { CommandError, EXIT, type Subcommand } from '#cli/subcommand.ts';
 import { compareEndpoints } from '#copy/compare.ts';
-import { printComparison, printWarning, progressPrinter } from './output.ts';
+import { printComparison, progressPrinter } from './output.ts';
 import { parallelOf, SIDE_OPTIONS, SIDES_HELP, withEndpoints } from './sides.ts';
 
 export const compare: Subcommand = {
@@ -21,7 +21,6 @@ export const compare: Subcommand = {
       parallel: parallelOf(options),
       skipsIndexes: options['skip-indexes'] === true,
       onProgress: progressPrinter(),
-      onWarning: printWarning,
     };
     await withEndpoints(options, operands, async (source, target) => {
       const result = await compareEndpoints(source, target, settings);
