@@ -274,9 +274,21 @@ spec:
                   type: boolean
                   default: false
                 rdb:
-                  description: If true, the backup is also exported as one RDB file for Valkey or Redis 7.0 and later. Can also be set later.
+                  description: If true, the backup is also exported as one RDB file for Valkey or Redis 7.0 and later. If hash fields expire, the file needs Redis 7.4. Can also be set later.
                   type: boolean
                   default: false
+                rdbOmit:
+                  description: The data that the RDB file may lack. The export fails if it would omit any other data.
+                  type: array
+                  maxItems: 3
+                  x-kubernetes-list-type: set
+                  items:
+                    description: A kind of data.
+                    type: string
+                    enum:
+                      - field-expiry
+                      - search-indexes
+                      - unportable-streams
               x-kubernetes-validations:
                 - rule: "(has(self.clusterName) ? self.clusterName : '') == (has(oldSelf.clusterName) ? oldSelf.clusterName : '')"
                   message: clusterName cannot be changed

@@ -333,6 +333,14 @@ const backupFields = {
         ),
         'keep',
       ),
+      omit: set(
+        'The data in RDB files that the restore may skip. It fails if it would skip any other data, and its message names the kinds.',
+        text(
+          'A module type such as TSDB-TYPE, or search-indexes, key-metadata, stream-producers or trailing-bytes.',
+          { maxLength: 32, pattern: '^[-._a-zA-Z0-9]+$' },
+        ),
+        64,
+      ),
     },
   ),
 };

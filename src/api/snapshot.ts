@@ -7,6 +7,7 @@ import {
   oneLocationRule,
   optionalBackupLocation,
 } from './backups.ts';
+import { EXPORT_OMISSIONS } from './omissions.ts';
 import {
   hasTarget,
   hasValidTime,
@@ -36,6 +37,7 @@ import {
   object,
   present,
   required,
+  set,
   text,
 } from './schema/schema.ts';
 import type { ValueOf } from './schema/schema.ts';
@@ -68,9 +70,14 @@ export const snapshotSpec = object('The desired state of the Snapshot.', {
   ),
   rdb: defaulted(
     flag(
-      'If true, the backup is also exported as one RDB file for Valkey or Redis 7.0 and later. Can also be set later.',
+      'If true, the backup is also exported as one RDB file for Valkey or Redis 7.0 and later. If hash fields expire, the file needs Redis 7.4. Can also be set later.',
     ),
     false,
+  ),
+  rdbOmit: set(
+    'The data that the RDB file may lack. The export fails if it would omit any other data.',
+    choice('A kind of data.', EXPORT_OMISSIONS),
+    EXPORT_OMISSIONS.length,
   ),
 });
 

@@ -1,10 +1,16 @@
 /** Exports a backup as one RDB file that Redis or Valkey can load. */
-import { totalsOf } from '#protocol/backup/manifest.ts';
+import { type ExportOmission, SEARCH_INDEXES } from '#api/omissions.ts';
+import { Catalog } from '#engine/search/catalog/catalog.ts';
+import { newestCatalog } from '#storage/keyspace/index-catalog.ts';
+import { type Part, totalsOf } from '#protocol/backup/manifest.ts';
 import { rdbNameOf } from '#protocol/backup/names.ts';
 import type { ExportTask } from '#protocol/backup/task.ts';
+import type { Omission } from '#backup/convert/rdb/content.ts';
 import { planRdb, type RdbPlan, writeRdb } from '#backup/convert/rdb/rdb.ts';
 import { type Store, StoreError } from '#backup/store/store.ts';
+import { refuseOmissions } from './omissions.ts';
 import { Progress, type Reporter } from './progress.ts';
+import { readHead } from './restore-source.ts';
 import { findManifest, paced, readManifest } from './stored-backups.ts';
 
 /** Reports the same result if an earlier run of the task wrote the file. */
@@ -18,16 +24,50 @@ export async function exportRdb(task: ExportTask, store: Store, emit: Reporter):
     open: () => paced(store, object, after),
     slots,
   }));
-  const plan = await planRdb(sources, task.version);
+  const { omit = [], isVersionFixed = false } = task;
+  let plan = await planRdb(sources, task.version);
+  if (plan.hashesWithoutTimes > 0 && !isVersionFixed && !omit.includes('field-expiry')) {
+    progress.expect(totalsOf(parts).sizeBytes);
+    plan = await planRdb(sources, 12);
+  }
+  const omissions = omissionsOf(plan, await catalogOf(store, parts));
+  refuseOmissions('export', 'spec.rdbOmit', omissions, omit);
   const object = rdbNameOf(task.manifest);
   if (!(await isWritten(store, object, plan))) {
     await store.create(object, plan.sizeBytes, writeRdb(sources, plan));
     await removeIfBackupDeleted(store, task.manifest, object);
   }
-  const { sizeBytes, hashesWithoutTimes: count } = plan;
-  const leftOut =
-    count === 0 ? [] : [`the field expiry times of ${count} hashes, which require RDB version 12`];
-  emit({ type: 'exported', object, sizeBytes, leftOut });
+  const { sizeBytes, version } = plan;
+  const leftOut = omissions.map(({ description }) => description);
+  emit({ type: 'exported', object, sizeBytes, version, leftOut });
+}
+
+async function catalogOf(store: Store, parts: readonly Part[]): Promise<Catalog> {
+  const catalogs = [];
+  for (const part of parts) catalogs.push((await readHead(store, part)).indexCatalog);
+  return new Catalog(newestCatalog(catalogs));
+}
+
+function omissionsOf(plan: RdbPlan, { indexes, dictionaries }: Catalog): Omission[] {
+  const { hashesWithoutTimes, unportableStreams } = plan;
+  const all: [ExportOmission, count: number, description: string][] = [
+    [
+      'field-expiry',
+      hashesWithoutTimes,
+      `the field expiry times of ${hashesWithoutTimes} hashes, which require RDB version 12`,
+    ],
+    [
+      SEARCH_INDEXES,
+      indexes.length + dictionaries.length,
+      `the definitions of ${indexes.length} search indexes and ${dictionaries.length} dictionaries`,
+    ],
+    [
+      'unportable-streams',
+      unportableStreams,
+      `${unportableStreams} streams with a field or value of 16378, 2097146 or 268435450 bytes, which could crash the server and which only "holdfast copy" transfers`,
+    ],
+  ];
+  return all.flatMap(([kind, count, description]) => (count > 0 ? [{ kind, description }] : []));
 }
 
 /**

@@ -2,6 +2,7 @@
  * Opens the source of a restore, either a backup's parts or RDB files, and inspects it before any data is sent to the
  * new shards. The caller can then refuse early a source that does not fit the new cluster.
  */
+import { SEARCH_INDEXES } from '#api/omissions.ts';
 import type { SlotRange } from '#base/slot.ts';
 import { indexMemoryFor, memoryFor, wholePartsIn } from '#protocol/backup/fit.ts';
 import { PROCESS_UNIT } from '#storage/process-unit.ts';
@@ -9,6 +10,7 @@ import { cutAtMs, type Manifest, type Part, totalsOf } from '#protocol/backup/ma
 import type { RestoreTask } from '#protocol/backup/task.ts';
 import { sumOfSlots } from '#backup/convert/memory-estimate.ts';
 import { AofError } from '#backup/convert/rdb/aof-error.ts';
+import type { Omission } from '#backup/convert/rdb/content.ts';
 import { findSharedKey } from '#backup/convert/rdb/duplicate-keys.ts';
 import {
   importRdb,
@@ -51,6 +53,8 @@ export interface Content {
   readonly furtherKeys: number;
   /** Descriptions of the data that is skipped because Holdfast does not support it. */
   readonly leftOut: readonly string[];
+  /** The same data with its kinds. */
+  readonly omissions: readonly Omission[];
   /** Estimates the memory in bytes for the keys of these slots, with their share of the indexes. */
   memoryFor(slots: readonly SlotRange[]): number;
   /** True if {@link memoryFor} only assumes that memory is proportional to the size of the files. */
@@ -99,6 +103,7 @@ async function openParts(
     engineVersion: manifest.cluster.engineVersion,
     furtherKeys: manifest.furtherKeys,
     leftOut: [],
+    omissions: [],
     memoryFor: (slots) => memoryFor(manifest, slots, PROCESS_UNIT),
     isApportioned: (slots) => wholePartsIn(manifest, slots) === null,
     residentFor: (slots) => indexMemoryFor(manifest, slots),
@@ -177,6 +182,12 @@ export async function openRdb(
     throw new BackupJobError('TimeUnknown', what);
   }
   const databases = plan.files.flatMap((file) => file.databases);
+  const omissions = plan.files.flatMap((file, at) =>
+    omissionsOf(file, isFollowed).map(({ kind, description }) => ({
+      kind,
+      description: names.length > 1 ? `${names[at]}: ${description}` : description,
+    })),
+  );
   return {
     kind: 'rdb',
     searchNames: [...new Set(plan.files.flatMap(({ searchNames }) => searchNames))],
@@ -186,11 +197,8 @@ export async function openRdb(
     fileLibraries: plan.files.map(({ libraries }) => libraries),
     engineVersion: null,
     furtherKeys: databases.reduce((sum, { number, keys }) => (number === 0 ? sum : sum + keys), 0),
-    leftOut: plan.files.flatMap((file, at) =>
-      describeLeftOut(file, isFollowed).map((what) =>
-        names.length > 1 ? `${names[at]}: ${what}` : what,
-      ),
-    ),
+    leftOut: omissions.map(({ description }) => description),
+    omissions,
     memoryFor: (slots) => libraryBytes + sumOfSlots(plan.slotMemory.loaded, slots),
     isApportioned: () => false,
     residentFor: (slots) => libraryBytes + sumOfSlots(plan.slotMemory.resident, slots),
@@ -206,19 +214,23 @@ export async function openRdb(
   };
 }
 
-function describeLeftOut(
+function omissionsOf(
   { modules, omissions, visibleOmissions }: RdbContent,
   isFollowed: boolean,
-): string[] {
+): Omission[] {
   const lost = modules.filter(
     ({ type, keys }) => !(isFollowed && keys === 0 && SEARCH_MODULE_TYPES.includes(type)),
   );
-  const ofModules = lost.map(({ type, keys }) =>
-    keys === 0
-      ? `the auxiliary data of the module type ${type}`
-      : `${keys} keys of the module type ${type}${type === REDISEARCH_SUGGESTIONS ? ' (the suggestions of FT.SUGADD)' : ''}`,
-  );
-  return [...ofModules, ...(isFollowed ? visibleOmissions : omissions)];
+  const ofModules = lost.map(({ type, keys }) => ({
+    kind: keys === 0 && SEARCH_MODULE_TYPES.includes(type) ? SEARCH_INDEXES : type,
+    description:
+      keys === 0
+        ? `the auxiliary data of the module type ${type}`
+        : `${keys} keys of the module type ${type}${type === REDISEARCH_SUGGESTIONS ? ' (the suggestions of FT.SUGADD)' : ''}`,
+  }));
+  // A live migration permits no omission, so these need no kind.
+  const visible = visibleOmissions.map((description) => ({ kind: '', description }));
+  return [...ofModules, ...(isFollowed ? visible : omissions)];
 }
 
 /** A server can be configured with more databases than Holdfast has. */

@@ -7,13 +7,21 @@ import { RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { loadableBytes } from '#protocol/config/budget.ts';
 import { Resharder } from '#backup/convert/reshard.ts';
 import { ByteWriter } from '#base/bytes.ts';
+import { ITEM, writeModuleType } from '#storage/rdb/modules/framing.ts';
+import { RDB_TYPE } from '#storage/rdb/value-types.ts';
 import { readVersion } from '#storage/snapshot/format.ts';
 import { storedCatalog } from '#engine/search/catalog/catalog.ts';
 import { folderAt, lastReport, makeBackup } from './testing/made-backup.ts';
 
 const MAXMEMORY_BYTES = 192 << 20;
 
-function restoreInto(path: string, object: string, maxmemoryBytes: number, maxResidentBytes = 0) {
+function restoreInto(
+  path: string,
+  object: string,
+  maxmemoryBytes: number,
+  maxResidentBytes = 0,
+  omit: string[] = [],
+) {
   // The shard has no members, so these files are read but never used.
   for (const name of ['tls.crt', 'tls.key', 'ca.crt']) writeFileSync(join(path, name), '');
   const shards = [{ name: '0001', slots: [[0, 16383]], members: [] }] as const;
@@ -25,6 +33,7 @@ function restoreInto(path: string, object: string, maxmemoryBytes: number, maxRe
     clusterMode: true,
     maxmemoryBytes,
     maxResidentBytes,
+    omit,
     expiry: 'keep',
     nowMs: Date.now(),
   });
@@ -213,6 +222,7 @@ test('a dry run lists the data that the restore would omit', async () => {
     ...folderAt(path),
     task: 'check',
     isDryRun: true,
+    omit: ['trailing-bytes'],
     manifest: 'dump.rdb',
     shards: [{ name: '0001', slots: [[0, 16383]] }],
     engineVersion: '7.2',
@@ -222,4 +232,31 @@ test('a dry run lists the data that the restore would omit', async () => {
     nowMs: Date.now(),
   });
   expect(report).toEqual({ type: 'checked', leftOut: ['6 bytes after the end of the RDB data'] });
+});
+
+test('keys of unsupported modules fail the restore unless it names each type', async () => {
+  const path = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  const file = new RdbFile().set('a', 'b');
+  for (const name of ['TSDB-TYPE', 'vectorset']) {
+    const type = new ByteWriter();
+    writeModuleType(type, { name, version: 1 });
+    file
+      .bytes(RDB_TYPE.module)
+      .string(name)
+      .bytes(...type.written, ITEM.end);
+  }
+  writeFileSync(join(path, 'dump.rdb'), file.end());
+  const restore = (...omit: string[]) => restoreInto(path, 'dump.rdb', MAXMEMORY_BYTES, 0, omit);
+  for (const omit of [[], ['TSDB-TYPE']]) {
+    expect(await restore(...omit)).toMatchObject({
+      type: 'failed',
+      message: expect.stringMatching(/1 keys of the module type vectorset.* TSDB-TYPE,vectorset,/),
+    });
+  }
+  expect(await restore('TSDB-TYPE', 'vectorset')).toMatchObject({
+    type: 'restored',
+    seeds: [{ records: 1 }],
+    leftOut: ['1 keys of the module type TSDB-TYPE', '1 keys of the module type vectorset'],
+  });
 });

@@ -16,6 +16,7 @@ import { latin1 } from '#base/bytes.ts';
 import { isAtLeast } from '#base/engine-version.ts';
 import { BackupJobError } from './errors.ts';
 import { clientsOf } from './members.ts';
+import { refuseOmissions } from './omissions.ts';
 import { Progress, type Reporter } from './progress.ts';
 import { checkFit, memoryPerSnapshotByte, recordCounter, refuseUnfit } from './restore-fit.ts';
 import { type Content, openContent } from './restore-source.ts';
@@ -23,7 +24,7 @@ import { SnapshotDelivery } from './snapshot-delivery.ts';
 
 /** Rejects if the source is damaged or unsupported, or if it does not fit the new cluster. */
 export async function checkRestore(task: CheckTask, store: Store, emit: Reporter): Promise<void> {
-  const content = await openContent(store, task);
+  const content = await openWhole(store, task);
   refuseUnfit(task, task.shards, content);
   if (!isAtLeast(task.engineVersion, '7.3')) refuseLaterLibraries(content);
   const counter = task.isDryRun === true ? recordCounter(task, task.shards, content) : null;
@@ -46,9 +47,15 @@ export async function checkRestore(task: CheckTask, store: Store, emit: Reporter
 }
 
 export async function restore(task: RestoreTask, store: Store, emit: Reporter): Promise<void> {
-  const content = await openContent(store, task);
+  const content = await openWhole(store, task);
   const seeds = await uploadContent(task, content, new Progress(emit));
   emit({ type: 'restored', seeds, leftOut: content.leftOut });
+}
+
+async function openWhole(store: Store, task: CheckTask | RestoreTask): Promise<Content> {
+  const content = await openContent(store, task);
+  refuseOmissions('restore', 'spec.restoreFrom.omit', content.omissions, task.omit);
+  return content;
 }
 
 /** Builds and uploads the initial snapshots. An error that `progress` throws cancels the upload. */

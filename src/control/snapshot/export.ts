@@ -24,9 +24,11 @@ export function exportRdb({ backupJob, refusal }: ObservedSnapshot, snapshot: Sn
     }
     case 'done': {
       if (backupJob.result.type !== 'exported') return { ...going, dismiss: true };
-      const { object, leftOut } = backupJob.result;
+      const { object, version, leftOut } = backupJob.result;
       const without = leftOut.length === 0 ? '' : `; omitted: ${leftOut.join(', ')}`;
-      const message = `the RDB file is complete${without}`;
+      const needs =
+        version === 12 ? ', and needs Redis 7.4 or later because hash fields expire' : '';
+      const message = `the RDB file is complete${needs}${without}`;
       const exported = { status: 'True', reason: 'Written', message } as const;
       return { ready: COMPLETE, exported, fields: { rdb: object }, requeueAfterMs: SOON_MS };
     }

@@ -187,7 +187,7 @@ export function isOfTieredCluster({ cluster, snapshot, source }: ObservedSnapsho
 
 /** Builds the job input for a task that operates on a complete backup. */
 export function existingBackupJobInput(
-  { status }: Snapshot,
+  { spec, status }: Snapshot,
   task: 'verify' | 'export' | 'remove',
 ): JobInput | null {
   const { backups, manifest, shards = [] } = status ?? {};
@@ -196,7 +196,8 @@ export function existingBackupJobInput(
   if (task !== 'export') return { task: { task, ...at }, backups };
   // The job may hold a whole backup part in memory, because a part can be one large value.
   const heldBytes = Math.max(0, ...shards.map(({ sizeBytes }) => sizeBytes));
-  return { task: { task, ...at, version: RDB_VERSION }, backups, heldBytes };
+  const omit = spec.rdbOmit && { omit: spec.rdbOmit };
+  return { task: { task, ...at, version: RDB_VERSION, ...omit }, backups, heldBytes };
 }
 
 /** Returns whether a Snapshot with these labels is manual, automated or final. */

@@ -67,6 +67,7 @@ export async function prepareRestore(
     clusterMode,
     ...restoreLimits(memoryLimits(definition), definition.captures, definition.spec.parameters),
     expiry: restoreFrom?.expiry ?? 'keep',
+    omit: restoreFrom?.omit,
     nowMs: Date.now(),
   };
   const checked = await runStoreJob(context, signal, 'checked', (open) => {

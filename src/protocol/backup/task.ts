@@ -115,6 +115,8 @@ export interface RestoreTask extends Access, RestoreLimits {
   readonly cluster: ClusterAccess;
   readonly clusterMode: boolean;
   readonly expiry: Expiry;
+  /** The kinds of data in RDB files that the restore may skip. */
+  readonly omit?: readonly string[] | undefined;
   /**
    * The time of the restore, in milliseconds since the epoch. It is the same for all attempts, and so for all members.
    */
@@ -155,6 +157,10 @@ export interface ExportTask extends Access {
   readonly manifest: string;
   /** RDB format version. Redis 7.0 and later read 10; Redis 7.2 and later and Valkey read 11. */
   readonly version: 10 | 11 | 12;
+  /** Otherwise the job writes version 12 if that is needed to keep the expiry times of hash fields. */
+  readonly isVersionFixed?: boolean;
+  /** The kinds of data that the file may lack. */
+  readonly omit?: readonly string[];
 }
 
 /** Copies a backup from the location in `from` to the task's own location. */
@@ -226,7 +232,8 @@ export type Report =
       readonly type: 'exported';
       readonly object: string;
       readonly sizeBytes: number;
-      /** Descriptions of the data that the requested RDB version cannot represent. */
+      readonly version?: ExportTask['version'];
+      /** Descriptions of the data that the file lacks. */
       readonly leftOut: readonly string[];
     }
   | {

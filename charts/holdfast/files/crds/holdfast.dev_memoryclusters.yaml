@@ -1172,6 +1172,16 @@ spec:
                         - keep
                         - shift
                       default: keep
+                    omit:
+                      description: The data in RDB files that the restore may skip. It fails if it would skip any other data, and its message names the kinds.
+                      type: array
+                      maxItems: 64
+                      x-kubernetes-list-type: set
+                      items:
+                        description: A module type such as TSDB-TYPE, or search-indexes, key-metadata, stream-producers or trailing-bytes.
+                        type: string
+                        maxLength: 32
+                        pattern: ^[-._a-zA-Z0-9]+$
                 follow:
                   description: The database that a new cluster replicates. Set redis or archive. The cluster is read-only until it is promoted; removing this field does not promote it. A writable cluster follows nothing until it is demoted.
                   type: object
@@ -1220,6 +1230,9 @@ spec:
                               type: string
                               minLength: 1
                               maxLength: 253
+                        skipIndexes:
+                          description: If true, the cluster can be promoted although it lacks search indexes or dictionaries of the source. status.follow.findings names them.
+                          type: boolean
                         spoolSize:
                           description: The size of the volume that buffers the RDB files and commands of the source. Defaults to spec.storage.size for each shard. It can only be increased.
                           anyOf:

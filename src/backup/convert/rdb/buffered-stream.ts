@@ -6,11 +6,14 @@ import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, compareBytes } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { PART } from '#storage/data/stream/parts.ts';
+import { isPortablePart } from '#storage/rdb/portability.ts';
 import { StreamWriter } from '#storage/rdb/stream-writer.ts';
 
 const ID_BYTES = 16;
 
 export class BufferedStream {
+  /** False if some servers could crash on the stream. */
+  isPortable = true;
   readonly #writer = new StreamWriter();
   readonly #entries = new ByteWriter();
   /** The start offset of each entry, followed by the end offset of the last one. */
@@ -23,6 +26,7 @@ export class BufferedStream {
       this.#writer.add(part);
       return;
     }
+    this.isPortable &&= isPortablePart(part);
     const entries = this.#entries;
     const starts = this.#starts;
     const at = entries.length;

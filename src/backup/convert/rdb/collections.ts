@@ -174,7 +174,7 @@ export class RdbCollections {
     };
     const reader = new StreamReader(input, type, take, Infinity);
     reader.read();
-    if (reader.producers > 0) this.#omissions.add('producers', key);
+    if (reader.producers > 0) this.#omissions.add('stream-producers', key);
     ensure(count === size, 'a stream has inconsistent counts');
     visitor.end();
   }

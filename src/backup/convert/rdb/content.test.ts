@@ -201,8 +201,11 @@ test('the recent encodings load from chunks of any size, and the skipped state i
   expect(driver.keyspace.digest()).toBe(loadRdb(bytes).driver.keyspace.digest());
   expect(driver.find('tagged')?.expiresAtMs).toBe(5_000_000);
   expect(content.omissions).toEqual([
-    'the deduplication state of XADD IDMP (key "idempotentStream4" and 1 more)',
-    'the metadata that modules attached (key "tagged")',
+    {
+      kind: 'stream-producers',
+      description: 'the deduplication state of XADD IDMP (key "idempotentStream4" and 1 more)',
+    },
+    { kind: 'key-metadata', description: 'the metadata that modules attached (key "tagged")' },
   ]);
   expect(content.visibleOmissions).toEqual([expect.stringContaining('"tagged"')]);
   const valkey = loadRdb(new RdbFile(80).value('h', valkeyHash).end(), { pieceBytes: () => 1 });

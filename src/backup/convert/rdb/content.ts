@@ -17,6 +17,13 @@ export interface ModuleData {
   others: number;
 }
 
+/** Data that a conversion skips. */
+export interface Omission {
+  /** The name by which a request allows that. */
+  readonly kind: string;
+  readonly description: string;
+}
+
 export interface RdbContent {
   /** The RDB format version. */
   readonly version: number;
@@ -38,8 +45,8 @@ export interface RdbContent {
   readonly modules: readonly ModuleData[];
   /** The names that occur in the index definitions of RediSearch. */
   readonly searchNames: readonly string[];
-  /** Descriptions of the other data that is skipped or changed. */
-  readonly omissions: readonly string[];
+  /** The other data that is skipped or changed. */
+  readonly omissions: readonly Omission[];
   /** Those omissions that change the reply to a command of Holdfast, with their remedies. */
   readonly visibleOmissions: readonly string[];
   /** The number of keys that were skipped because the target does not have their database. */

@@ -35,6 +35,7 @@ export async function planRdb(
     databases: databases.filter(({ keys }) => keys > 0).sort((a, b) => a.number - b.number),
     libraries,
     hashesWithoutTimes: records.hashesWithoutTimes,
+    unportableStreams: records.unportableStreams,
     databaseIn: records.databaseIn,
   };
   return { ...plan, sizeBytes: sizeBytes + encodeHeader(plan).length };

@@ -3,18 +3,19 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
 import { quote } from '#base/printable.ts';
 import { clientNameStart } from '#storage/keyspace/databases.ts';
+import type { Omission } from './content.ts';
 
 const DESCRIPTIONS = {
-  producers: 'the deduplication state of XADD IDMP',
-  metadata: 'the metadata that modules attached',
+  'stream-producers': 'the deduplication state of XADD IDMP',
+  'key-metadata': 'the metadata that modules attached',
 } as const;
 
 type Kind = keyof typeof DESCRIPTIONS;
 
 /** How to remove the state from a server. Null if no command of Holdfast would return that state. */
 const REMEDIES: Readonly<Record<Kind, string | null>> = {
-  producers: null,
-  metadata: 'write these keys again without that module',
+  'stream-producers': null,
+  'key-metadata': 'write these keys again without that module',
 };
 
 export class Omissions {
@@ -26,8 +27,8 @@ export class Omissions {
     else found.keys++;
   }
 
-  describe(): string[] {
-    return this.#descriptions().map(([, text]) => text);
+  describe(): Omission[] {
+    return this.#descriptions().map(([kind, description]) => ({ kind, description }));
   }
 
   /** Describes only the omissions that a client could notice, each with its remedy. */

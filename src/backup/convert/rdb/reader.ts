@@ -168,7 +168,10 @@ export class RdbReader {
       libraries: this.#libraries,
       modules: [...this.#modules.values()],
       searchNames: this.#searchNames.all,
-      omissions: [...this.#omissions.describe(), ...(ignored === null ? [] : [ignored])],
+      omissions: [
+        ...this.#omissions.describe(),
+        ...(ignored === null ? [] : [{ kind: 'trailing-bytes', description: ignored }]),
+      ],
       visibleOmissions: [
         ...this.#omissions.describeVisible(),
         ...(ignored === null ? [] : [ignored]),
@@ -440,7 +443,7 @@ export class RdbReader {
         return;
       }
     }
-    if (this.#hasMetadata) this.#omissions.add('metadata', key);
+    if (this.#hasMetadata) this.#omissions.add('key-metadata', key);
     this.#count(isImported);
     this.#endRecord();
   }

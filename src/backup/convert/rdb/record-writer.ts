@@ -65,6 +65,8 @@ export class RdbRecordWriter implements RecordPartVisitor {
   readonly keys = Array.from({ length: DATABASE_COUNT }, () => 0);
   readonly expiring = Array.from({ length: DATABASE_COUNT }, () => 0);
   hashesWithoutTimes = 0;
+  /** The number of streams that were skipped because some servers could crash on them. */
+  unportableStreams = 0;
   /** Returns the shard time of the backup part that is being read. */
   nowMs = (): number => 0;
   readonly #version: RdbVersion;
@@ -263,6 +265,11 @@ export class RdbRecordWriter implements RecordPartVisitor {
   #finish(physicalDb: number, start: number): void {
     const out = this.#out;
     const expires = out.bytes[start] === OPCODE.expiryMs;
+    if (this.#whole instanceof BufferedStream && !this.#whole.isPortable) {
+      this.unportableStreams++;
+      out.length = start;
+      return;
+    }
     this.#whole?.finish(out);
     const timed = this.#timed;
     if (timed !== null) {

@@ -28,12 +28,14 @@ export function makeBackup(
   libraries = NO_LIBRARIES,
   minValueBytes = 0,
   indexCatalog = NO_LIBRARIES,
+  fill: (driver: Driver, tag: string) => void = () => {},
 ): { readonly object: string; readonly manifest: Manifest } {
   const object = manifestName('shop', 'id', backup);
   const parts = SLOTS.map((slots, at) => {
     const driver = new Driver('primary');
     for (let i = 0; i < keys; i++)
       driver.set(`{${TAGS[at]}}${i}`, `value ${i}`.padEnd(minValueBytes));
+    fill(driver, `{${TAGS[at]}}`);
     const formatLevel = indexCatalog.size > 0 ? CATALOG_LEVEL : 3;
     const bytes = fileOf(driver.keyspace, { ...HEAD, formatLevel, libraries, indexCatalog });
     const { records, digest } = load(bytes);

@@ -1,4 +1,5 @@
 /** The backup subcommands that need no Kubernetes: `backups`, `export`, and the local `backup`. */
+import { EXPORT_OMISSIONS } from '#api/omissions.ts';
 import {
   accessOf,
   BackupError,
@@ -80,18 +81,24 @@ export const backups: Subcommand = {
 export const exportRdb: Subcommand = {
   group: 'backup',
   summary: 'Convert a backup to an RDB file',
-  synopsis: 'export LOCATION BACKUP [--rdb-version N]',
+  synopsis: 'export LOCATION BACKUP [--rdb-version N] [--omit KINDS]',
   description: [
-    'Convert a backup to one RDB file that Redis and Valkey can load. The file is written next to the backup. `BACKUP` is a path that `backups` prints.',
+    'Convert a backup to one RDB file that Redis and Valkey can load. The file is written next to the backup. `BACKUP` is a path that `backups` prints. The command fails if the file would lack data that `--omit` does not name.',
     LOCATION_HELP,
   ],
-  examples: ['export /tmp/backups shop/ID/monday.json --rdb-version 12'],
+  examples: ['export /tmp/backups shop/ID/monday.json --omit search-indexes'],
   options: {
     'rdb-version': {
       type: 'string',
       value: 'N',
       help: 'The RDB version: 10 for Redis 7.0, 11 for Redis 7.2 and Valkey 8, or 12 for Redis 7.4. Only 12 keeps the expiration times of hash fields.',
-      fallback: '11',
+      fallback: '11, or 12 if hash fields expire',
+    },
+    omit: {
+      type: 'string',
+      value: 'KINDS',
+      help: 'The data that the file may lack, separated by commas: `field-expiry`, `search-indexes` or `unportable-streams`.',
+      fallback: 'none',
     },
     ...LOCATION_OPTIONS,
   },
@@ -102,12 +109,25 @@ export const exportRdb: Subcommand = {
     if (version === undefined) {
       throw new UsageError(`invalid --rdb-version ${String(given)}: expected 10, 11 or 12`);
     }
-    const task = { ...accessOf(location, options), task: 'export', manifest, version } as const;
-    const { object, sizeBytes, leftOut } = await runTask(task, 'exported');
-    console.log(`${object}: ${size(sizeBytes)}`);
-    for (const what of leftOut) console.log(`omitted: ${what}`);
+    const omit = readOmit(options);
+    const unknown = omit.find((kind) => !EXPORT_OMISSIONS.some((known) => known === kind));
+    if (unknown !== undefined)
+      throw new UsageError(`invalid --omit ${unknown}: expected ${EXPORT_OMISSIONS.join(', ')}`);
+    const format = { version, isVersionFixed: options['rdb-version'] !== undefined, omit };
+    const task = { ...accessOf(location, options), task: 'export', manifest, ...format } as const;
+    const exported = await runTask(task, 'exported');
+    console.log(`${exported.object}: ${size(exported.sizeBytes)}`);
+    if (exported.version !== version)
+      console.log(
+        'the file has RDB version 12 and needs Redis 7.4 or later, because hash fields expire',
+      );
+    for (const what of exported.leftOut) console.log(`omitted: ${what}`);
   },
 };
+
+export function readOmit({ omit }: ParsedFlags): readonly string[] {
+  return omit === undefined ? [] : String(omit).split(',');
+}
 
 const NAME = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
 

@@ -29,6 +29,7 @@ import { newShardsOf, sourceOf } from '#local/member-access.ts';
 import { memoryLimits } from '#local/member-arguments.ts';
 import { restoreLimits } from '#protocol/backup/fit.ts';
 import { readBasePort, RUN_OPTIONS } from '#cli/commands/local.ts';
+import { readOmit } from './backups.ts';
 import type { LocalRun } from '#cli/run-local.ts';
 
 export const EXPIRY_FLAG = {
@@ -41,6 +42,7 @@ export const EXPIRY_FLAG = {
 interface NewCluster extends Omit<LocalRun, 'paths'> {
   readonly definition: ClusterDefinition;
   readonly expiry: Expiry;
+  readonly omit: readonly string[];
 }
 
 interface Backup extends Access {
@@ -65,6 +67,12 @@ export const localRestore: CommandForm = {
     ...TARGET_OPTIONS,
     ...CLUSTER_ID_OPTIONS,
     expiry: EXPIRY_FLAG,
+    omit: {
+      type: 'string',
+      value: 'KINDS',
+      help: 'The data in RDB files that the restore may skip, separated by commas, such as `TSDB-TYPE,search-indexes`. The command fails if it would skip any other data, and names the kinds.',
+      fallback: 'none',
+    },
     'dry-run': {
       type: 'boolean',
       help: 'Check the backup or the time, and create nothing. Only a real restore verifies all of the data.',
@@ -117,7 +125,8 @@ function readNewCluster(options: ParsedFlags, files: readonly string[]): NewClus
     );
   }
   const once = options['once'] === true;
-  return { definition, manifests, expiry, directory, basePort: readBasePort(options), once };
+  const omit = readOmit(options);
+  return { definition, manifests, expiry, omit, directory, basePort: readBasePort(options), once };
 }
 
 /** Restores through a temporary backup, which is complete and checked before any member starts. */
@@ -161,7 +170,7 @@ async function start(cluster: NewCluster, backup: Backup, onUploaded?: () => voi
 }
 
 function taskFields(
-  { definition, expiry }: NewCluster,
+  { definition, expiry, omit }: NewCluster,
   backup: Backup,
 ): Omit<RestoreTask, 'task' | 'cluster'> {
   const { clusterMode } = definition.spec;
@@ -170,6 +179,7 @@ function taskFields(
     clusterMode,
     ...restoreLimits(memoryLimits(definition), definition.captures, definition.spec.parameters),
     expiry,
+    omit,
     nowMs: Date.now(),
   };
 }

@@ -30,6 +30,7 @@ const LABELS: Readonly<Record<string, string>> = {
   snapshotName: 'Snapshot to restore',
   clusterName: 'Cluster',
   rdb: 'Export as RDB',
+  rdbOmit: 'Omit from the RDB file',
   accessString: 'Permissions',
   'authenticationMode.type': 'Login',
   'authenticationMode.passwords': 'Secret references',

@@ -126,6 +126,7 @@ function planCheck(
     clusterMode: spec.clusterMode,
     ...restoreLimits(limits, captures, spec.parameters),
     expiry: spec.restoreFrom?.expiry ?? 'keep',
+    omit: spec.restoreFrom?.omit,
     nowMs: Date.parse(now),
   };
   const jobRequest = {
@@ -187,6 +188,7 @@ function jobRequestOf(
     clusterMode: spec.clusterMode,
     ...restoreLimits(limits, captures, spec.parameters),
     expiry: spec.restoreFrom?.expiry ?? 'keep',
+    omit: spec.restoreFrom?.omit,
     nowMs: Date.parse(now),
   };
   // The RDB reader buffers a whole string, list or stream, which can be as large as the memory of a shard.
