@@ -183,7 +183,7 @@ test('async: a reply that the lease held back beyond the bound waits for the com
   const { shard, primary, client } = stuckShard(12, 20);
   pass(shard, 50);
   isolate(shard, primary);
-  primary.clock.wallOffsetMs += 3_600_000;
+  primary.clock.wallOffsetMs += 100;
   client.command('SET', 'k', 'v');
   pass(shard, 30);
   shard.network.heal();

@@ -3,6 +3,7 @@
  * state and returns whether it did anything. A temporary fault heals itself; all others are healed at the end of the
  * run.
  */
+import type { Clocks } from './clocks.ts';
 import type { Moments } from './moments.ts';
 import type { SimMember } from './parts/member.ts';
 import type { Operator } from './parts/operator.ts';
@@ -18,6 +19,7 @@ export interface Scene {
   readonly electionMs: number;
   readonly syncMs: readonly [number, number];
   readonly wallJumps: boolean;
+  readonly clocks: Clocks;
   /** Pauses all clients for `durationMs`. */
   lull(durationMs: number): void;
   /** False after the fault phase has ended. Scheduled fault actions are then skipped. */
@@ -211,12 +213,20 @@ const PROCESS_FAULTS: readonly Fault[] = [
   },
   {
     name: 'wall clock jump',
-    weight: 2,
+    weight: 10,
     run: (scene) => {
-      const node = pick(scene, scene.shard.members);
+      const node = scene.world.random.chance(0.5) ? leaderOf(scene) : pick(scene, running(scene));
       if (!scene.wallJumps || node === null) return false;
-      node.clock.wallOffsetMs += scene.world.between(-10_000, 10_000);
+      scene.clocks.moveOne(node);
       return true;
+    },
+  },
+  {
+    name: 'jump of all wall clocks',
+    weight: 3,
+    run: (scene) => {
+      if (scene.wallJumps) scene.clocks.moveAll();
+      return scene.wallJumps;
     },
   },
   {

@@ -3,6 +3,7 @@
  * whose text is no longer found throws an error. Rewrite that mutant for the current code.
  */
 import { CAPTURE_MUTANTS } from './capture/mutants.ts';
+import { CLOCK_MUTANTS } from './clock-mutants.ts';
 import { FOLLOWING_MUTANTS } from './following/mutants.ts';
 import { MIGRATION_MUTANTS } from './migration-mutants.ts';
 import { SEARCH_MUTANTS } from './search-mutants.ts';
@@ -452,6 +453,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MIGRATION_MUTANTS,
   ...SEARCH_MUTANTS,
   ...TIER_MUTANTS,
+  ...CLOCK_MUTANTS,
   ...FOLLOWING_MUTANTS,
   ...CAPTURE_MUTANTS,
 ];

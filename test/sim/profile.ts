@@ -63,6 +63,8 @@ export function drawProfile(seed: number, random: Prng): Profile {
     diskStallMs: one(random, [150, 1000]),
     // Frequent snapshots, so that a member that was briefly down needs one to catch up.
     snapshotLogBytes: one(random, [1 << 30, 1000, 3000, 10_000]),
+    // Short enough for the faults to exceed it.
+    replicaMaxStalenessMs: seed % 4 === 1 ? 200 : 5000,
     snapshotRestPercent: seed % 6 === 5 ? 400 : 0,
   };
   const wallJumps = random.chance(0.3);

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { ask, pass } from './clients/ask.ts';
-import type { SimConnection } from './clients/client.ts';
+import { ReplyError, type SimConnection } from './clients/client.ts';
 import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';
 
@@ -86,5 +86,38 @@ test('a replica hides an expired key even if the delete cannot reach it', () => 
   expect(ask(shard, reader, 'GET', 'k')).toBe('v');
   shard.network.cut(primary.id, replica.id);
   pass(shard, 30);
+  expect(ask(shard, reader, 'GET', 'k')).toBe(null);
+});
+
+test('W11: a replica that receives old messages in order redirects reads beyond its staleness limit', () => {
+  const { shard, primary, replica } = setUp(5);
+  const writer = shard.connect(primary);
+  const reader = shard.connect(replica);
+  ask(shard, reader, 'READONLY');
+  const ages: number[] = [];
+  let last: unknown;
+  for (let delayMs = 0; delayMs < 10_000; delayMs += 20) {
+    shard.network.slow(primary.id, replica.id, [delayMs, delayMs]);
+    ask(shard, writer, 'SET', 'time', `${shard.world.nowMs}`);
+    pass(shard, 50);
+    last = ask(shard, reader, 'GET', 'time');
+    if (typeof last === 'string') ages.push(shard.world.nowMs - Number(last));
+  }
+  expect(Math.max(...ages)).toBeGreaterThan(3000);
+  expect(Math.max(...ages)).toBeLessThan(5100);
+  expect(last).toBeInstanceOf(ReplyError);
+  expect((last as ReplyError).line).toMatch(/^MOVED /);
+  shard.network.heal();
+  ask(shard, writer, 'SET', 'time', 'now');
+  pass(shard, 1000);
+  expect(ask(shard, reader, 'GET', 'time')).toBe('now');
+});
+
+test('W11: the replica of an idle shard stays fresh', () => {
+  const shard = new SimShard({ seed: 6, maxStallMs: 5000 });
+  const reader = shard.connect(replicaOf(shard, shard.ready()));
+  pass(shard, 50);
+  ask(shard, reader, 'READONLY');
+  pass(shard, 30_000);
   expect(ask(shard, reader, 'GET', 'k')).toBe(null);
 });

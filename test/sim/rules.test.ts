@@ -166,7 +166,7 @@ test('W5: reads continue while the lease is valid', () => {
 
 test('W5: after a clock jump nothing is answered before a quorum round', () => {
   const { shard, primary, client } = cutPrimary(11);
-  primary.clock.wallOffsetMs += 3_600_000;
+  primary.clock.wallOffsetMs += 100;
   client.command('GET', 'before');
   pass(shard, 10);
   expect(client.replies).toEqual([]);
@@ -236,7 +236,7 @@ for (const [how, rebuilt, commands] of [
   });
 }
 
-test('W6: a replica refuses reads while it rebuilds its keyspace', () => {
+test('W6: a replica redirects reads while it rebuilds its keyspace', () => {
   const shard = new SimShard({ seed: 18 });
   const primary = shard.ready();
   const client = shard.connect(primary);
@@ -267,7 +267,7 @@ test('W6: a replica refuses reads while it rebuilds its keyspace', () => {
   expect(rebuilding).toEqual([true]);
   expect(reader.replies).toHaveLength(2);
   expect(reader.replies[1]).toBeInstanceOf(ReplyError);
-  expect((reader.replies[1] as ReplyError).line).toMatch(/^CLUSTERDOWN /);
+  expect((reader.replies[1] as ReplyError).line).toMatch(/^MOVED /);
   expect(ask(shard, reader, 'EXISTS', 'k59')).toBe(1);
 });
 

@@ -14,6 +14,7 @@ import { Listeners } from './clients/listeners.ts';
 import { Readers } from './clients/readers.ts';
 import { Workers } from './clients/workers.ts';
 import { sendBurst, Workload } from './clients/workload.ts';
+import { Clocks } from './clocks.ts';
 import { type Fault, SINGLE_FAULTS, type Scene, startAgain } from './faults.ts';
 import { Moments } from './moments.ts';
 import type { SimMember } from './parts/member.ts';
@@ -60,6 +61,7 @@ export class Run {
   readonly trace: Trace;
   readonly #seed: number;
   readonly #checks: Checks;
+  readonly #clocks: Clocks;
   readonly #taint: Taint;
   readonly #operator: Operator;
   readonly #moments: Moments;
@@ -80,6 +82,7 @@ export class Run {
     this.shard = new SimShard({ ...this.profile.shard, ...(forcesTier && { isTiered: true }) });
     this.trace = new Trace(this.shard.world, level, print);
     this.#checks = new Checks(this.shard);
+    this.#clocks = new Clocks(this.shard);
     this.#taint = new Taint(this.#checks, this.profile.shard.reads === 'log');
     this.#operator = new Operator(this.shard);
     this.#moments = new Moments(this.shard);
@@ -137,6 +140,7 @@ export class Run {
     scene.active = false;
     this.#heal();
     this.#serveAgain();
+    this.#clocks.checkRecovered(RECOVERY_MS);
     this.#doWithoutData();
     workload.quietUntilMs = 0;
     world.runUntil(world.nowMs + 200);
@@ -163,6 +167,7 @@ export class Run {
       electionMs: profile.shard.electionTimeoutMs ?? 200,
       syncMs: profile.syncMs,
       wallJumps: profile.wallJumps,
+      clocks: this.#clocks,
       lull: (durationMs) => {
         workload.quietUntilMs = world.nowMs + durationMs;
       },
@@ -203,6 +208,7 @@ export class Run {
     this.trace.note('!', 'all faults are repaired');
     this.#moments.disarm();
     this.#operator.onChange = () => {};
+    if (this.profile.wallJumps) this.#clocks.heal();
     shard.network.heal();
     shard.network.lossChance = 0;
     if (shard.heartbeatThreads !== null) shard.heartbeatThreads.network.lossChance = 0;
@@ -350,6 +356,7 @@ export class Run {
       ran: (node, member) => {
         trace.mix(member.raft.lastIndex, member.raft.commitIndex);
         checks.checkMember(node, member);
+        this.#clocks.check(node, member, checks.committed.length);
       },
       stateChanged: (node, state) => {
         if (state !== 'primary' || node.member === null) return;

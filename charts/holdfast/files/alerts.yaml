@@ -123,6 +123,15 @@ groups:
           summary: "{{ $labels.member }} in {{ $labels.namespace }} skipped a committed change that did not fit its key"
           description: 'A log entry has an effect that cannot be applied, such as a set member for a key that holds a list. Only that key is affected, and the members compare digests and converge. Find the key: kubectl -n {{ $labels.namespace }} logs {{ $labels.member }}-0 | grep "does not fit"'
           runbook: docs/ALERTS.md#holdfastapplyconflict
+      - alert: HoldfastClockSkewed
+        expr: max by (cluster, namespace, memorycluster, shard, member) (abs(holdfast_clock_skew_seconds)) > 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: The clock of {{ $labels.member }} in {{ $labels.namespace }} differs from its shard's time by {{ $value | humanizeDuration }}
+          description: "The shard ignores this clock, but keys expire at the wrong time if a majority of its clocks becomes wrong. Fix the time synchronization of the node. The ClockSkewed condition names the members: kubectl -n {{ $labels.namespace }} describe memorycluster {{ $labels.memorycluster }}"
+          runbook: docs/ALERTS.md#holdfastclockskewed
       - alert: HoldfastCertificateEnds
         expr: min by (cluster, namespace, memorycluster, listener) (holdfast_tls_not_after_timestamp_seconds > 0) - time() < 7 * 86400
         for: 1h

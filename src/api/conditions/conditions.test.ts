@@ -68,6 +68,7 @@ test('kstatus conditions exist only while they are true', () => {
     'Reconciling',
     'Stalled',
     'NodesDown',
+    'ClockSkewed',
     'ScalingLimited',
     'CPULimited',
     'ProtectionIncomplete',

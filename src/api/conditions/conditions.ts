@@ -7,6 +7,7 @@ import { ARCHIVE_HEALTHY } from './archive.ts';
 import { SCALING_LIMITED, SCALING_REFUSALS } from './scaling.ts';
 import { BACKUP_HEALTHY } from './backups.ts';
 import { CAPTURES_HEALTHY } from './captures.ts';
+import { CLOCK_SKEWED, NODES_DOWN } from './machines.ts';
 import { FOLLOWING } from './following.ts';
 import { TLS_READY } from './tls.ts';
 import { EXTERNAL_READY } from './external.ts';
@@ -432,19 +433,8 @@ export const CLUSTER_CONDITIONS = {
       ],
     },
   },
-  NodesDown: {
-    meaning: 'Members do not respond, and Kubernetes reports their nodes as not ready.',
-    reasons: {
-      ZoneDown: [
-        'No node in the zone of a member is ready.',
-        'Bring the zone back; its members then rejoin automatically. Until then, restart no other member.',
-      ],
-      NodeDown: [
-        'The node of a member is not ready.',
-        'Bring the node back; its members then rejoin automatically. If it is permanently lost, delete the Node.',
-      ],
-    },
-  },
+  NodesDown: NODES_DOWN,
+  ClockSkewed: CLOCK_SKEWED,
   ScalingLimited: SCALING_LIMITED,
   CPULimited: {
     meaning: 'A CPU limit is set.',
@@ -480,6 +470,7 @@ export const ONLY_WHILE_TRUE: readonly ClusterConditionType[] = [
   'Reconciling',
   'Stalled',
   'NodesDown',
+  'ClockSkewed',
   'ScalingLimited',
   'CPULimited',
   'ProtectionIncomplete',

@@ -26,6 +26,7 @@ import {
   type ClusterIntent,
   slotOwnership,
 } from '#control/status/facts.ts';
+import { clockSkewed } from '#control/status/clocks.ts';
 import { hasMajority, quorum } from '#control/status/quorum.ts';
 import { reshardingProgress, shardStatus } from '#control/status/shards.ts';
 import type { LocalCluster, Observation } from '#local/cluster.ts';
@@ -251,6 +252,7 @@ function memberConditions(
     aclSynced(current === null ? { ...facts, appliedRevision: -1 } : facts),
     membersReachable(facts),
     ...capturesHealthy(facts),
+    ...clockSkewed(facts.shards),
   ];
 }
 

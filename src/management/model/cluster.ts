@@ -257,6 +257,7 @@ export function problemsOf(conditions: readonly ConditionValue[]): readonly Find
     ),
   );
   found.push(...conditions.filter(isDiskFull), ...conditions.filter(isFollowingFault));
+  found.push(...conditions.filter(({ type }) => type === 'ClockSkewed'));
   // `Accepted` has the same message as `NotAccepted`, and a more specific remedy.
   const stalled = conditions.filter(
     ({ type, status, reason }) =>

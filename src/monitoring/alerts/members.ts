@@ -298,6 +298,24 @@ or (
     },
   },
   {
+    name: 'HoldfastClockSkewed',
+    severity: 'warning',
+    for: '2m',
+    expression: `max by (${MEMBER}) (abs(holdfast_clock_skew_seconds)) > 1`,
+    summary: `The clock of ${MEMBER_NAME} differs from its shard's time by {{ $value | humanizeDuration }}`,
+    description: `The shard ignores this clock, but keys expire at the wrong time if a majority of its clocks becomes wrong. Fix the time synchronization of the node. The ClockSkewed condition names the members: ${DESCRIBE}`,
+    runbook: {
+      meaning:
+        'Keys expire by the [shard time](concepts/failure-modes.md#wrong-clocks), which follows the clocks of a majority of the voters. The clock of this member differs from that time by more than a second.',
+      diagnose: [
+        'Compare `date` on the nodes of the shard with a clock that you trust. If a majority is wrong, the alert names the member whose clock is right.',
+        'If all members of a shard are behind, its time is still ahead from an earlier clock jump. It returns when every member runs a version later than 0.3.0.',
+      ],
+      fix: ['Repair the time synchronization (NTP) of the node. The member needs no restart.'],
+      whenToIgnore: 'Never. A second wrong clock can make keys expire early.',
+    },
+  },
+  {
     name: 'HoldfastCertificateEnds',
     severity: 'warning',
     for: '1h',

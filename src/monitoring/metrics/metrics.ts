@@ -314,6 +314,10 @@ export const METRICS = {
     label: 'stage',
     help: "Time that a batch of writes spends in each stage of its commit: batching (waiting for the previous batch), replication (the network and the followers' disks) and primary_disk (the rest).",
   },
+  clockSkewSeconds: {
+    type: 'gauge',
+    help: "How far the member's wall clock is ahead of the shard time, which follows a majority of the voters; negative if it is behind. Differences up to 0.25 s can appear as 0.",
+  },
   oldestUncommittedSeconds: {
     type: 'gauge',
     help: 'Age of the oldest write that is not yet on disk on a majority of the members; 0 if there is none.',

@@ -159,6 +159,7 @@ export class MemberAdmin implements AdminHandler {
       addressUnit: PROCESS_UNIT,
       following: { epoch, isFollowing },
       refusedUsers: member?.refusedUsers ?? [],
+      clockSkewMs: Math.round(member?.time.skewMs() ?? 0),
       quorum: node.quorum,
       ...(node.isStopping === true && { isStopping: true }),
       keys: member?.keyspace.size ?? 0,

@@ -102,6 +102,7 @@ const SAMPLE: MetricsSample = {
   commandThreadCpuSecondsTotal: 3.5,
   commitDurationSeconds: syncs,
   commitStageDurationSeconds: { batching: syncs },
+  clockSkewSeconds: 0,
   oldestUncommittedSeconds: 0,
   logSizeBytes: 64,
   logDiskSizeBytes: 1024,

@@ -2,6 +2,7 @@
  * Defines the interface through which the components of a member access it. Each component declares the properties and
  * methods that it needs with TypeScript's `Pick`; `member.ts` implements and documents them.
  */
+import type { Clock } from '#base/clock.ts';
 import type { UserTable } from '#protocol/acl/users.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { Ledger } from '#protocol/slots/ledger.ts';
@@ -40,6 +41,12 @@ export interface MemberState {
     leaderlessMs(nowMs: number): number;
   };
   readonly slotMigration: { readonly migrations: Migrations; readonly ledger: Ledger };
+  readonly time: {
+    /** The time of a majority of the voters. */
+    readonly clock: Clock;
+    readonly freshness: { isFresh(nowMs: number): boolean };
+    readonly isInDoubt: boolean;
+  };
   readonly state: ServingState;
   readonly serves: boolean;
   readonly ahead: boolean;

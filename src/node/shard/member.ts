@@ -33,18 +33,8 @@ import { FollowingRequests } from './following/requests.ts';
 import { ReturnWatch } from './info/presence.ts';
 import type { MemberState } from './member-state.ts';
 import type { MemberOptions, MemberPorts, ServingState } from './options.ts';
-import {
-  PEER_FRAME_CAPTURE,
-  PEER_FRAME_COMPARE,
-  PEER_FRAME_LAGGING,
-  PEER_FRAME_MESSAGE,
-  PEER_FRAME_MIGRATION,
-  PEER_FRAME_OUTDATED,
-  PEER_FRAME_READERS,
-  PEER_FRAME_SEARCH,
-  PEER_FRAME_SNAPSHOT,
-  PEER_FRAME_PERMIT,
-} from './ports.ts';
+import { routeFrame } from './peer-frames.ts';
+import { PEER_FRAME_OUTDATED } from './ports.ts';
 import { BatchCloser } from './replication/batch-closer.ts';
 import { Batches } from './replication/batches.ts';
 import { Convergence } from './replication/convergence.ts';
@@ -58,7 +48,6 @@ import { Lags } from './replication/lags.ts';
 import { encodeSettings, KIND_SETTINGS, type Settings } from '#storage/feed/payload.ts';
 import { Proposals } from './replication/proposals.ts';
 import { RaftFrames } from './replication/raft-frames.ts';
-import { READERS_MS } from './replication/readers.ts';
 import type { SwitchoverRequest, SwitchoverResult } from './replication/switchover.ts';
 import { Role } from './role.ts';
 import { SlotMigration } from './slots/migration.ts';
@@ -66,6 +55,7 @@ import type { Ownership } from './slots/ownership.ts';
 import { Checkpoints } from './snapshots/checkpoints.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
 import { keyspaceOf, Tiering } from './tiering.ts';
+import { ShardTime, withRewind } from './time/shard-time.ts';
 import type { WriteGate } from './write-gate.ts';
 
 /** The reason why a membership change was refused, or `Unknown` if its outcome is unknown. */
@@ -87,6 +77,7 @@ export class Member implements MemberState {
   readonly captures: CaptureService;
   readonly role: Role;
   readonly lags: Lags;
+  readonly time: ShardTime;
   readonly slotMigration: SlotMigration;
   readonly generations: Generations;
   readonly convergence: Convergence;
@@ -186,6 +177,7 @@ export class Member implements MemberState {
       ports.clock,
       clockToleranceMs(limits.clockJumpMs, electionTimeoutMs, leaseFraction),
     );
+    this.time = new ShardTime(this, options, ports, this.#proposals);
     this.role = new Role(this, options, ports, this.#checkpoints);
     this.host = new ServingHost(this, options, ports);
     this.#clients = this.host;
@@ -202,6 +194,7 @@ export class Member implements MemberState {
     this.#heartbeat.tick(this.leaderContactMs);
     const now = this.#ports.clock.monotonicMs();
     this.#guardClock();
+    this.time.tick(now);
     // Disk completions that arrived while this thread was busy are processed after this tick, so only a write that was
     // already late at the previous tick counts.
     const unsyncedMs = this.#ports.disk.oldestUnsyncedMs(this.#tickedMs);
@@ -225,7 +218,6 @@ export class Member implements MemberState {
       }
       evictOver(this.keyspace, this.#clients.node.memory.dataLimitBytes, this.#ports.clock);
     }
-    this.applier.tick(now);
     this.#formatEntries.tick(now);
     this.#checkpoints.tick(now);
     this.convergence.tick(now);
@@ -251,34 +243,14 @@ export class Member implements MemberState {
   /** Handles a frame from an authenticated member. `bytes` is valid only during the call. */
   receive(fromMemberId: string, frameType: number, bytes: Uint8Array): void {
     const now = this.#ports.clock.monotonicMs();
-    if (frameType === PEER_FRAME_SNAPSHOT) this.snapshots.receive(fromMemberId, bytes, now);
-    if (frameType === PEER_FRAME_PERMIT)
-      this.#checkpoints.permits.receive(fromMemberId, bytes, now);
-    // The follower repeats its request if the running snapshot does not serve it.
-    if (frameType === PEER_FRAME_COMPARE && !this.snapshots.making) this.checkpoint();
-    if (frameType === PEER_FRAME_SEARCH) this.#clients.receiveSearch(fromMemberId, bytes);
-    if (frameType === PEER_FRAME_CAPTURE) this.captures.receive(fromMemberId, bytes);
-    if (frameType === PEER_FRAME_LAGGING) this.tiering?.replicaLags(fromMemberId, now);
-    if (frameType === PEER_FRAME_READERS) {
-      this.raft.readersAt(fromMemberId, now + READERS_MS);
-      this.#ports.wakeAtOnce();
-    }
-    if (frameType === PEER_FRAME_MESSAGE) {
-      this.#clients.receiveMessage(bytes);
-      this.#ports.wake();
-      return;
-    }
-    if (frameType === PEER_FRAME_MIGRATION) {
-      this.slotMigration.receive(fromMemberId, bytes);
-      this.#ports.wakeAtOnce();
-      return;
-    }
+    if (routeFrame(this, this.#ports, fromMemberId, frameType, bytes, now)) return;
     const message = this.#frames.read(fromMemberId, frameType, bytes);
     if (frameType === PEER_FRAME_OUTDATED) this.generations.onOutdated(fromMemberId);
     if (message === null || !this.generations.admits(message)) return;
     this.raft.step(message, now);
     if (message.from === this.raft.leaderId) {
       this.leaderContactMs = now;
+      if (this.#options.identity.kind === 'data') this.time.freshness.leaderSeen(now);
       if (message.type === 'append') this.#leaderCommitIndex = message.commit;
       if (message.type === 'heartbeat' && this.#leaderCommitIndex === Infinity)
         this.raft.requestAppend();
@@ -348,6 +320,7 @@ export class Member implements MemberState {
     this.#heartbeat.publish(this.leaderContactMs);
     if (!this.caughtUpOnce) this.#updateCaughtUp();
     if (this.raft.role !== 'leader') this.#proposals.abandon();
+    this.time.update();
     this.role.update();
     this.captures.refresh();
     this.followingRequests.poll();
@@ -418,9 +391,9 @@ export class Member implements MemberState {
     return this.role.state;
   }
 
-  /** Commands are parked because a switchover or a reload is in progress. */
+  /** Commands are parked because a switchover or a reload is in progress, or the primary's time is in doubt. */
   get parking(): boolean {
-    return this.role.parking;
+    return this.role.parking || (this.state === 'primary' && this.time.isInDoubt);
   }
 
   /**
@@ -455,7 +428,7 @@ export class Member implements MemberState {
 
   /** This shard's time in milliseconds since the Unix epoch: never behind an entry's (W8). */
   shardTimeMs(): number {
-    return Math.max(this.#ports.clock.wallMs(), this.applier.shardTimeMs);
+    return this.time.nowMs();
   }
 
   /**
@@ -475,6 +448,10 @@ export class Member implements MemberState {
   get ahead(): boolean {
     const { batches, keyspace, role } = this;
     return batches.inFlightCount > 0 || keyspace.effects.length > 0 || role.keyspaceIsInvalid;
+  }
+
+  get permits(): Checkpoints['permits'] {
+    return this.#checkpoints.permits;
   }
 
   get proposing(): boolean {
@@ -558,6 +535,9 @@ export class Member implements MemberState {
   #applierEvents(): EntryApplierEvents {
     return {
       settings: (settings) => this.#applySettings(settings),
+      rewound: (index) => {
+        if (this.settings !== null) this.settings = withRewind(this.settings, index);
+      },
       ownership: (slots) => {
         this.ownership.apply(slots);
         // Null means that the log is being replayed, which will set the slots again.
@@ -584,7 +564,7 @@ export class Member implements MemberState {
         this.generations.applied(index);
       },
       checkpoint: (index, term) => this.#checkpoints.applied(index, term),
-      digest: (digest) => this.snapshots.confirmed(digest),
+      digest: (digest) => this.#checkpoints.digestApplied(digest),
       mustWait: () => this.snapshots.isBacklogged || this.#clients.delaysEntries,
       beforeEntry: () => this.#clients.beforeEntry(),
       lost: () => this.role.rebuild(),
@@ -615,7 +595,8 @@ export class Member implements MemberState {
 
   #applySettings(settings: Settings): void {
     if (this.settings !== null && settings.revision < this.settings.revision) return;
-    this.settings = withCaptureOrigins(settings, this.settings, this.host.following.mode);
+    const merged = withCaptureOrigins(settings, this.settings, this.host.following.mode);
+    this.settings = withRewind(merged, this.settings?.rewindIndex ?? 0);
     const { catalog } = this.#options.commands;
     const { table, refused } = usersOf(settings.revision, settings.users, catalog);
     for (const { message } of refused) this.#ports.events.userRefused(message);

@@ -178,6 +178,10 @@ export const PEER_FRAME_LAGGING = 11;
 export const PEER_FRAME_PERMIT = 12;
 /** A change capture frame between two primaries (capture/frames.ts). Older versions ignore it. */
 export const PEER_FRAME_CAPTURE = 13;
+/** A question for a voter's clock, or its answer (time/majority-clock.ts). Older versions ignore it. */
+export const PEER_FRAME_CLOCK = 14;
+/** A replica's question for the commit index, or the leader's answer (time/freshness.ts). Older versions ignore it. */
+export const PEER_FRAME_FRESHNESS = 15;
 
 /** Links to other members; best effort, as Raft assumes: frames may be lost, never changed. */
 export interface Peers {

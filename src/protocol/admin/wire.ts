@@ -74,6 +74,8 @@ export interface MemberStatus {
   readonly following?: { readonly epoch: number; readonly isFollowing: boolean };
   /** Users in the settings that the member skipped, with the reason. An older node may not know a newer command. */
   readonly refusedUsers?: readonly { readonly name: string; readonly message: string }[];
+  /** How far the member's wall clock is ahead of the shard time; negative if behind. Earlier versions omit it. */
+  readonly clockSkewMs?: number;
   readonly quorum: boolean;
   readonly keys: number;
   /** The number of these keys that are in databases other than 0. */

@@ -293,7 +293,7 @@ const TIMING = {
     min: 100,
     max: 3_600_000,
     description:
-      'Time without contact from the primary after which a replica returns CLUSTERDOWN instead of stale data.',
+      'Maximum age of the data that a replica returns. A replica that is further behind sends reads to the primary, or returns CLUSTERDOWN if it cannot.',
   }),
   gossipMs: numberOption({
     unit: 'ms',

@@ -26,7 +26,7 @@ export const ENTRY_KIND_MAX = 255;
  * The highest *format level* that this program can read. The high four bits of an entry's kind are the level that the
  * entry requires. A program of a lower level is never sent such an entry, and refuses a disk that contains one.
  */
-export const FORMAT_LEVEL = 8;
+export const FORMAT_LEVEL = 9;
 
 export function levelOf(kind: number): number {
   return kind >> 4;

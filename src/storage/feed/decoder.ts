@@ -5,7 +5,7 @@
  * Invariants:
  * - An execution unit that spans several entries is delivered with its last entry, or not at all (rule W4 in
  *   docs/internals/write-path.md).
- * - Shard time never decreases (W8).
+ * - Shard time decreases only at a rewind entry (W8).
  * - An entry that holds complete units is decoded without allocation.
  */
 import { ByteWriter } from '#base/bytes.ts';
@@ -17,6 +17,7 @@ import {
   type CheckpointDigest,
   decodeDigest,
   decodeOwnership,
+  decodeRewind,
   EFFECTS_HEADER_BYTES,
   effectsFlags,
   effectsTimeMs,
@@ -27,6 +28,7 @@ import {
   KIND_MIGRATION,
   KIND_MIGRATION_PIECE,
   KIND_OWNERSHIP,
+  KIND_REWIND,
   LAST_PART,
   LEVEL_KINDS,
 } from './payload.ts';
@@ -62,7 +64,7 @@ export type DecoderStart = Pick<
 >;
 
 export class EntryDecoder {
-  /** The highest time that an entry carried, in milliseconds since the Unix epoch. */
+  /** The highest time that an entry has carried since the last rewind, in milliseconds since the Unix epoch. */
   shardTimeMs = 0;
   readonly #events: DecoderEvents;
   /** The effects of the unit whose last part has not been decoded yet. A buffer for each unit would be garbage. */
@@ -73,8 +75,9 @@ export class EntryDecoder {
     this.#events = events;
   }
 
-  /** Returns to the state before the first entry, except for the shard time. */
+  /** Returns to the state before the first entry. */
   reset(): void {
+    this.shardTimeMs = 0;
     this.#dropParts();
     this.#events.ownership(null);
     this.#events.migrationState(null);
@@ -84,7 +87,7 @@ export class EntryDecoder {
   /** Continues after a snapshot. The decoder must be new or reset. */
   begin({ index, shardTimeMs, ownership, migrations, formatLevel }: DecoderStart): void {
     checkLevel(formatLevel, index);
-    if (shardTimeMs > this.shardTimeMs) this.shardTimeMs = shardTimeMs;
+    this.shardTimeMs = shardTimeMs;
     if (ownership.length > 0) this.#events.ownership(decodeOwnership(ownership));
     this.#events.migrationState(migrations);
     this.#events.formatLevel(formatLevel);
@@ -154,6 +157,8 @@ export class EntryDecoder {
       this.shardTimeMs = Math.max(this.shardTimeMs, this.#events.migrationEntry(payload));
     } else if (kind === KIND_MIGRATION_PIECE) {
       this.#events.migrationPiece(payload);
+    } else if (kind === KIND_REWIND) {
+      this.shardTimeMs = decodeRewind(payload);
     } else if (kind === KIND_DIGEST) {
       this.#events.digest(decodeDigest(payload));
     }

@@ -39,8 +39,11 @@ export const KIND_LEVEL_6 = 0x60;
 export const KIND_LEVEL_7 = 0x70;
 /** Announces format level 8. */
 export const KIND_LEVEL_8 = 0x80;
+/** Announces format level 9. */
+export const KIND_LEVEL_9 = 0x90;
 /** The kinds that announce a format level. Newest first, because each level includes the lower ones. */
 export const LEVEL_KINDS = [
+  KIND_LEVEL_9,
   KIND_LEVEL_8,
   KIND_LEVEL_7,
   KIND_LEVEL_6,
@@ -55,6 +58,8 @@ export const KIND_GENERATION = 0x51;
 export const KIND_MIGRATION = 0x41;
 /** A chunk of the keys of imported slots (`#protocol/slots/entries.ts`). */
 export const KIND_MIGRATION_PIECE = 0x42;
+/** Sets the shard time back, because it was ahead of the voters' clocks: {@link encodeRewind}. */
+export const KIND_REWIND = 0x91;
 
 export const FIRST_PART = 1;
 export const LAST_PART = 2;
@@ -86,6 +91,17 @@ export function effectsTimeMs(payload: Uint8Array): number {
 
 export function effectsFlags(payload: Uint8Array): number {
   return payload[8];
+}
+
+export function encodeRewind(shardTimeMs: number): Uint8Array {
+  const writer = new ByteWriter(8);
+  writer.float64(shardTimeMs);
+  return writer.copy();
+}
+
+/** Returns the new shard time. */
+export function decodeRewind(payload: Uint8Array): number {
+  return new ByteReader(payload).float64();
 }
 
 /** The digest of the leader's keyspace at a checkpoint. */
@@ -131,6 +147,8 @@ export interface Settings {
   readonly captures?: readonly CaptureDefinition[];
   /** By capture. Members add it when they apply the entry, and keep it in their snapshots. */
   readonly captureOrigins?: Readonly<Record<string, CaptureOrigin>>;
+  /** The index of the last {@link KIND_REWIND} entry. Members add it and keep it in the same way. */
+  readonly rewindIndex?: number;
 }
 
 export function encodeSettings(settings: Settings): Uint8Array {

@@ -141,6 +141,8 @@ test.each([0, 1, 100])(
   (count) => {
     const scene = started();
     for (let at = 0; at < count; at++) scene.run(`SET k${at} ${'v'.repeat(500)}`);
+    // The prediction covers the streams, so the events must have left their outboxes.
+    scene.pass(1000);
     const reserved = () =>
       scene.pass(1000).shards.map((shard) => shard.ready().member?.captures.reservedBytes ?? 0);
     request(scene, (shard) => shard.demote({ epoch: 1, positions: {} }));

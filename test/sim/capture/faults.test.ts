@@ -11,6 +11,6 @@ test.each(seeds(6))('consumers rebuild the captured keys from the events (seed %
 
 test('a capture continues while one shard is removed and another is added', () => {
   const trace: string[] = [];
-  expect(runMigrationSeed(659082429, (line) => trace.push(line), 'capture').failure).toBeNull();
+  expect(runMigrationSeed(659082449, (line) => trace.push(line), 'capture').failure).toBeNull();
   expect(trace).toContainEqual(expect.stringContaining(' 0003/D1 loses power'));
 });

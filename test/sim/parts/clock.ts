@@ -5,7 +5,8 @@
 import type { Clock } from '#base/clock.ts';
 import type { World } from './world.ts';
 
-const EPOCH_MS = 1_700_000_000_000;
+/** The true wall time at the start of a simulation. */
+export const EPOCH_MS = 1_700_000_000_000;
 
 export class SimClock implements Clock {
   readonly #world: World;

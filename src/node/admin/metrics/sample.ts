@@ -111,6 +111,7 @@ export function sampleOf(sources: SampleSources): MetricsSample {
     raftAppliedIndex: member?.applier.appliedIndex ?? 0,
     raftLastIndex: raft?.lastIndex ?? 0,
     leaseValid: member?.leaseHolds() === true ? 1 : 0,
+    clockSkewSeconds: (member?.time.skewMs() ?? 0) / 1000,
     forwardedConnections: member?.host.proxying.count ?? 0,
     withheldReplies: member?.host.pendingReplies ?? 0,
     leaderChangesTotal: member?.role.leaderChanges ?? 0,

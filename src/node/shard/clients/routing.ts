@@ -102,10 +102,11 @@ export class Routing {
     if (member.state === 'pending') return PARK;
     if (!write && (session.readOnly || slot < 0)) {
       host.replicaRead();
-      if (!host.freshReplica) return STALE;
-      if (!member.applier.isMidEntry) return null;
-      const redirects = member.applier.isMidLongEntry && slot >= 0 && host.clusterMode;
-      return (redirects ? this.#routes.toPrimary(session.connection.listener) : null) ?? PARK;
+      const isStale = !host.freshReplica;
+      if (!isStale && !member.applier.isMidEntry) return null;
+      const redirects = (isStale || member.applier.isMidLongEntry) && slot >= 0 && host.clusterMode;
+      const moved = redirects ? this.#routes.toPrimary(session.connection.listener) : null;
+      return moved ?? (isStale ? STALE : PARK);
     }
     if (slot < 0) return READ_ONLY;
     const moved = this.#routes.toPrimary(session.connection.listener);

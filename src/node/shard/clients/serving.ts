@@ -65,7 +65,10 @@ type ServedMember = GateMember &
   RoutingMember &
   SearchMember &
   ViewedMember &
-  Pick<MemberState, 'captures' | 'caughtUpOnce' | 'closeLargeBatch' | 'inFlightBytes' | 'turn'>;
+  Pick<
+    MemberState,
+    'captures' | 'caughtUpOnce' | 'closeLargeBatch' | 'inFlightBytes' | 'time' | 'turn'
+  >;
 
 /** A reply buffer larger than this is freed when it becomes empty. */
 const KEPT_REPLY_BYTES = 1024 * 1024;
@@ -139,8 +142,8 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     this.#ports = ports;
     this.keyspace = member.keyspace;
     this.following = new FollowingView(this.keyspace.following);
-    this.clock = ports.clock;
-    this.logins = new Logins(ports, this.waits);
+    this.clock = member.time.clock;
+    this.logins = new Logins({ ...ports, clock: this.clock }, this.waits);
     this.turnMs = ports.clock.monotonicMs();
     this.clusterMode = options.clusterMode;
     this.waitsForCommit = options.durability === 'sync';
@@ -464,13 +467,12 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     this.settingsChanged();
   }
 
-  /** This member can serve replica reads: it has recent contact with its leader and no uncommitted changes. */
+  /** This member can serve replica reads: its data is recent and has no uncommitted changes. */
   get freshReplica(): boolean {
-    const { batches, caughtUpOnce, raft, rebuilding, leaderContactMs } = this.#member;
+    const { batches, caughtUpOnce, raft, rebuilding, time } = this.#member;
     if (batches.inFlightCount > 0 || !caughtUpOnce || raft.leaderId === '' || rebuilding)
       return false;
-    const freshMs = Math.min(leaderContactMs, this.#member.applier.heldSinceMs);
-    return this.clock.monotonicMs() - freshMs <= this.#limits.replicaMaxStalenessMs;
+    return !time.isInDoubt && time.freshness.isFresh(this.clock.monotonicMs());
   }
 
   /** No leader is known, and that has been so for less than `leaderlessParkMs`. */

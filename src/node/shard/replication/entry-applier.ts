@@ -19,6 +19,7 @@ import {
   EFFECTS_HEADER_BYTES,
   KIND_CHECKPOINT,
   KIND_EFFECTS,
+  KIND_REWIND,
   KIND_SETTINGS,
   type Settings,
 } from '#storage/feed/payload.ts';
@@ -51,6 +52,8 @@ export function durableLog(disk: Disk, raft: { readonly durableIndex: number }):
 
 export interface EntryApplierEvents extends DecoderEvents {
   settings(settings: Settings): void;
+  /** The entry at `index` has set the shard time back. */
+  rewound(index: number): void;
   /** This checkpoint entry is committed and applied, and the keyspace is in exactly that state. */
   checkpoint(index: number, term: number): void;
   /** Entry `index` of `term` is committed and applied. */
@@ -94,8 +97,6 @@ export class EntryApplier {
   #paused: { readonly entry: Entry; slices: number } | null = null;
   /** The snapshot that is being loaded. No entry is applied until it is complete. */
   #restore: Restore | null = null;
-  /** The tick at which entries began to wait for a snapshot or woken readers. Infinity once they are all applied. */
-  heldSinceMs = Infinity;
   /** Bytes of entries applied since the last checkpoint. */
   bytesSinceCheckpoint = 0;
   /** The least that an empty effects entry adds to that, so that idle entries cannot fill a disk. */
@@ -125,7 +126,7 @@ export class EntryApplier {
     this.#sink = keyspace === null ? null : new KeyspaceSink(keyspace, this.#decoder);
   }
 
-  /** The highest time that an entry carried, in milliseconds since the Unix epoch (rule W8). */
+  /** The highest time that an entry has carried since the last rewind, in milliseconds since the Unix epoch (rule W8). */
   get shardTimeMs(): number {
     return this.#decoder.shardTimeMs;
   }
@@ -157,11 +158,6 @@ export class EntryApplier {
   /** Like {@link isMidEntry}, and readers have waited long enough. */
   get isMidLongEntry(): boolean {
     return this.#paused !== null && this.#paused.slices >= LONG_ENTRY_SLICES;
-  }
-
-  tick(nowMs: number): void {
-    if (this.caughtUp) this.heldSinceMs = Infinity;
-    else if (this.#mustWait) this.heldSinceMs = Math.min(this.heldSinceMs, nowMs);
   }
 
   /** Allows the next slice of loads. Call it in each event-loop iteration, after parked commands were retried. */
@@ -367,6 +363,8 @@ export class EntryApplier {
   #applyMemberState({ index, kind, payload }: Entry): void {
     if (kind === KIND_SETTINGS) {
       this.#events.settings(decodeSettings(payload));
+    } else if (kind === KIND_REWIND) {
+      this.#events.rewound(index);
     } else if (kind === ENTRY_CONFIG) {
       this.membership = decodeMembership(payload);
       this.configIndex = index;

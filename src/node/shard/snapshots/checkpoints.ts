@@ -17,6 +17,7 @@ import type { Convergence } from '#node/shard/replication/convergence.ts';
 import type { EntryApplier } from '#node/shard/replication/entry-applier.ts';
 import type { FormatNegotiation } from '#node/shard/replication/format-negotiation.ts';
 import {
+  type CheckpointDigest,
   encodeDigest,
   encodeOwnership,
   encodeSettings,
@@ -96,6 +97,8 @@ export class Checkpoints {
   /** A snapshot that covers this log index has been requested. */
   #requestedIndex = 0;
   /** The index and the term of the last applied checkpoint entry. */
+  /** The last checkpoint that was skipped at startup. */
+  #replayedIndex = 0;
   #checkpointIndex = 0;
   #checkpointTerm = 0;
   /** The checkpoint index and the term of the last digest proposal. */
@@ -179,9 +182,21 @@ export class Checkpoints {
       this.#parts.convergence.missedComparison(index);
     // Skip checkpoints that are replayed at startup, and those that the keyspace has already passed because this member
     // executed later commands as primary.
+    if (!caughtUpOnce) this.#replayedIndex = index;
     if (!caughtUpOnce || ahead) return;
     const { shardTimeMs, membership, configIndex } = this.#parts.applier;
     this.#begin(index, term, shardTimeMs, configIndex, membership);
+  }
+
+  /** Called when the entry after the applied index, which has the digest of a checkpoint, is being applied. */
+  digestApplied(digest: CheckpointDigest): void {
+    const { applier, convergence, raft } = this.#parts;
+    // A new primary may have logged the digest of its predecessor's checkpoint while this member was down.
+    if (digest.index === this.#replayedIndex && this.#termAtStart > 0) {
+      const term = raft.termAt(Math.max(applier.appliedIndex + 1, raft.firstIndex - 1));
+      if (term > this.#termAtStart) convergence.missedComparison(digest.index);
+    }
+    this.snapshots.confirmed(digest);
   }
 
   /**

@@ -235,6 +235,7 @@ const EVENT_CONDITIONS: Readonly<Record<string, 'True' | 'False'>> = {
   ArchiveHealthy: 'True',
   Stalled: 'False',
   NodesDown: 'False',
+  ClockSkewed: 'False',
   ScalingLimited: 'False',
   ProtectionIncomplete: 'False',
 };

@@ -18,6 +18,7 @@ import {
   readyCondition,
   slotsAssigned,
 } from '#control/status/conditions.ts';
+import { clockSkewed } from '#control/status/clocks.ts';
 import type { ClusterFacts, ClusterIntent } from '#control/status/facts.ts';
 import { isReshaping } from '#control/topology/shard.ts';
 import { evaluateSpread } from '#control/topology/zones.ts';
@@ -138,6 +139,7 @@ export function evaluateConditions(findings: Findings, now: string): readonly Cl
     waitingSuspension(findings) ?? withHeldSlots(reconciling(findings), findings),
     stalled(findings, quorumHealthy, now),
     nodesDown(view.observed.outages),
+    ...clockSkewed(facts.shards),
     limit && {
       type: 'ScalingLimited',
       status: 'True',
