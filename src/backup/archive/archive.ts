@@ -2,7 +2,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { BackupJobError } from '#backup/job/errors.ts';
 import type { Store } from '#backup/store/store.ts';
-import type { Chain, ChainId, ChainStart, Range, RangeHeader } from '#backup/timeline/chain.ts';
+import {
+  type Chain,
+  type ChainId,
+  type ChainStart,
+  latestTimeOf,
+  type Range,
+  type RangeHeader,
+} from '#backup/timeline/chain.ts';
 import { type ArchiveId, chainName, rangeName, rangesFolder } from '#backup/timeline/names.ts';
 import { damagedObject, readEnvelope, readEnvelopeHeader, writeEnvelope } from './envelope.ts';
 import { lastRanges, rangeBatches } from './listing.ts';
@@ -54,7 +61,8 @@ export class Archive implements ArchiveId {
       const middle = Math.floor((low + high) / 2);
       const first = (await lastRanges(this, chain, 1, middle)).at(0);
       const header = first === undefined ? null : await this.readHeader(chain, first);
-      if (header === null || header.timeMs <= timeMs) {
+      const latestMs = latestTimeOf(chain, header?.last.index ?? 0);
+      if (header === null || Math.min(header.timeMs, latestMs) <= timeMs) {
         low = Math.max(middle, header?.last.index ?? 0) + 1;
       } else {
         found = header.after.index + 1;

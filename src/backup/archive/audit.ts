@@ -140,7 +140,7 @@ export class Audit {
       count >= last.sequence - first.sequence;
     const earlier = known.find(({ index }) => fromIndex <= index && index <= toIndex);
     if (isComplete && !stretch.isSuspect && earlier === undefined) return null;
-    const timeMs = Math.min(startTimeOf(base), first?.timeMs ?? Infinity);
+    const timeMs = Math.min(startTimeOf(base, [chain]), first?.timeMs ?? Infinity);
     return await this.#follow({ chain, index: fromIndex, timeMs }, chain, toIndex);
   }
 

@@ -4,7 +4,7 @@ import { readHead } from '#backup/job/restore-source.ts';
 import type { Chain, Range } from '#backup/timeline/chain.ts';
 import { followedSourceOf } from '#backup/timeline/source-time.ts';
 import { FrameCursor } from '#storage/feed/frames.ts';
-import { KIND_CHECKPOINT } from '#storage/feed/payload.ts';
+import { KIND_CHECKPOINT, KIND_REWIND } from '#storage/feed/payload.ts';
 import type { Archive } from './archive.ts';
 import { FollowingTracker } from './following-tracker.ts';
 
@@ -31,7 +31,8 @@ export async function findCheckpoint(
 function timeAt({ header, entries }: Range, { index, term }: Checkpoint): number | null {
   const cursor = new FrameCursor(entries);
   let timeMs = 0;
-  while (cursor.index < index && cursor.next()) timeMs = Math.max(timeMs, cursor.timeMs);
+  while (cursor.index < index && cursor.next())
+    timeMs = cursor.kind === KIND_REWIND ? 0 : Math.max(timeMs, cursor.timeMs);
   if (cursor.term !== term || cursor.kind !== KIND_CHECKPOINT) return null;
   // If the previous effects entry is in an earlier range, the next one bounds its time.
   while (timeMs === 0 && cursor.next()) timeMs = cursor.timeMs;

@@ -6,12 +6,14 @@ import {
   lastPositionOf,
   lastTimeOf,
   type RangeHeader,
+  type Rewind,
 } from '#backup/timeline/chain.ts';
 import { FeedError } from '#storage/feed/errors.ts';
 import { FrameCursor } from '#storage/feed/frames.ts';
 import {
   type CheckpointDigest,
   decodeDigest,
+  decodeRewind,
   EFFECTS_HEADER_BYTES,
   effectsFlags,
   FIRST_PART,
@@ -19,12 +21,15 @@ import {
   KIND_EFFECTS,
   KIND_GENERATION,
   KIND_MIGRATION,
+  KIND_REWIND,
   LAST_PART,
 } from '#storage/feed/payload.ts';
 import type { Position } from '#storage/feed/position.ts';
 import { decodeMigrationEntry } from '#protocol/slots/entries.ts';
 import { FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
 import { FollowingTracker, mayChangeFollowing } from './following-tracker.ts';
+
+const MAX_REWINDS = 32;
 
 export class RangeBuilder {
   readonly pages: Uint8Array[] = [];
@@ -38,6 +43,7 @@ export class RangeBuilder {
   readonly #following: FollowingTracker;
   #hasSplitUnit = false;
   #timeMs: number;
+  #rewinds: readonly Rewind[];
   #formatLevel: number;
 
   constructor(chain: Chain) {
@@ -48,6 +54,7 @@ export class RangeBuilder {
     this.#sequence = (tail?.sequence ?? 0) + 1;
     this.#following = new FollowingTracker(tail?.following);
     this.#timeMs = lastTimeOf(chain);
+    this.#rewinds = tail?.rewinds ?? [];
     this.#formatLevel = tail?.formatLevel ?? 0;
   }
 
@@ -77,6 +84,7 @@ export class RangeBuilder {
       after: this.#after,
       last: this.last,
       timeMs: this.#timeMs,
+      ...(this.#rewinds.length > 0 && { rewinds: this.#rewinds }),
       migrations: this.migrations,
       digests: this.#digests,
       isClosing,
@@ -101,6 +109,10 @@ export class RangeBuilder {
     }
     this.#formatLevel = Math.max(this.#formatLevel, level);
     if (kind === KIND_DIGEST) this.#digests.push(decodeDigest(payload));
+    if (kind === KIND_REWIND) {
+      this.#timeMs = decodeRewind(payload);
+      this.#rewinds = [...this.#rewinds, { index, timeMs: this.#timeMs }].slice(-MAX_REWINDS);
+    }
     if (kind === KIND_MIGRATION || kind === KIND_GENERATION) {
       this.migrations.push({ index, timeMs: this.#timeMs, entry: decodeMigrationEntry(payload) });
     }

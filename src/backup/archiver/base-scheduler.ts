@@ -5,9 +5,9 @@ import { Audit } from '#backup/archive/audit.ts';
 import { loadBases, type Unreadable } from '#backup/archive/load.ts';
 import { prune } from '#backup/archive/maintenance.ts';
 import type { ArchiverConfig } from '#protocol/backup/archiver.ts';
-import { type Base, type Chain, isSameChain } from '#backup/timeline/chain.ts';
+import { type Chain, isSameChain } from '#backup/timeline/chain.ts';
 import { expiredOf } from '#backup/timeline/retention.ts';
-import { blockerOf, coveragesOf, damageAfter, startTimeOf } from '#backup/timeline/windows.ts';
+import { blockerOf, coveragesOf, damageAfter } from '#backup/timeline/windows.ts';
 import { backoffMs } from '#service/retry/backoff.ts';
 import { BaseBackup } from './base-backup.ts';
 import { LastError } from '#service/companion/last-error.ts';
@@ -25,6 +25,8 @@ const MAX_RETRY_MS = 600_000;
 const FIRST_RETRY_MS = 1000;
 /** How long ranges close early after a base backup, so that its window opens without waiting for the interval. */
 const OPENING_MS = 3000;
+/** A base that is dated further in the future was taken while the archiver's clock was ahead. */
+const CLOCK_SKEW_MS = 60_000;
 
 export interface SchedulerHost {
   readonly archive: Archive;
@@ -70,11 +72,14 @@ export class BaseScheduler {
     this.running?.cancel();
   }
 
-  /** Returns the newest base whose window grows with the current chains. */
-  #currentBase(): Base | undefined {
-    const { timeline, currentChains } = this.#host;
-    return coveragesOf(timeline).findLast((one) => blockerOf(one, timeline, currentChains) === null)
-      ?.base;
+  /** True if the window of a recent base grows with the current chains. */
+  #hasRecentBase(): boolean {
+    const { timeline, currentChains, config } = this.#host;
+    return coveragesOf(timeline).some((coverage) => {
+      const ageMs = Date.now() - Date.parse(coverage.base.manifest.completedAt);
+      const isRecent = ageMs > -CLOCK_SKEW_MS && ageMs < config.baseIntervalMs;
+      return isRecent && blockerOf(coverage, timeline, currentChains) === null;
+    });
   }
 
   #openShards(): ShardArchiver[] {
@@ -85,10 +90,7 @@ export class BaseScheduler {
     const shards = this.#openShards();
     const isArchiving = shards.every(({ chain, error }) => chain !== null && error.value === null);
     if (shards.length === 0 || !isArchiving || this.#stopping.signal.aborted) return false;
-    const base = this.#currentBase();
-    if (base === undefined) return true;
-    const ageMs = Date.now() - Date.parse(base.manifest.completedAt);
-    return ageMs >= this.#host.config.baseIntervalMs;
+    return !this.#hasRecentBase();
   }
 
   async #tryBase(): Promise<void> {
@@ -115,7 +117,7 @@ export class BaseScheduler {
     if (!(await backup.take(config))) return;
     this.#log.info({ base: backup.name }, 'completed a base backup');
     await this.#reloadBases();
-    const startMs = Math.max(...timeline.bases.map(startTimeOf));
+    const startMs = Math.max(...coveragesOf(timeline).map(({ fromMs }) => fromMs));
     const opening = AbortSignal.timeout(OPENING_MS);
     await Promise.all(shards.map((shard) => shard.flushPast(startMs, opening)));
     this.#maintenanceDueMs = 0;

@@ -24,6 +24,8 @@ const MAX_RANGE_BYTES = 2 << 20;
 /** A cluster counts as stopped after this many polls in a row without a running member. */
 const STOPPED_POLLS = 3;
 const MEMBER_POLL_MS = 500;
+/** An idle shard logs an entry within this time. */
+const IDLE_ENTRY_MS = 2000;
 
 export interface Observers {
   readonly log: Logger;
@@ -103,7 +105,7 @@ export class ClusterArchiver implements SchedulerHost {
       clusterId: this.archive.clusterId,
       windows: windowsOf(timeline),
       gaps: gapsOf(timeline, this.currentChains),
-      lagMs: Math.max(0, ...shards.map((shard) => shard.lagMs(Date.now()))),
+      lagMs: Math.max(0, ...shards.map((shard) => shard.lagMs)),
       shards: shards.map(({ status }) => status),
       base: coveragesOf(timeline).at(-1)?.base.object ?? '',
       pauseMigrations: running?.awaitsCheckpoints === true,
@@ -119,7 +121,9 @@ export class ClusterArchiver implements SchedulerHost {
     for (const shard of shards) shard.isDraining = true;
     const results = await Promise.allSettled(shards.map((shard) => shard.flush(signal)));
     const flushed = shards.filter((_, at) => results[at].status === 'fulfilled');
-    const timeMs = Math.max(nowMs, ...flushed.map(({ status }) => status.timeMs));
+    const storedMs = Math.max(0, ...flushed.map(({ status }) => status.timeMs));
+    // The archiver's clock may be ahead of the shards, and a shard that does not respond never reaches the time.
+    const timeMs = Math.max(storedMs, Math.min(nowMs, storedMs + IDLE_ENTRY_MS));
     await Promise.all(flushed.map((shard) => shard.flushPast(timeMs, signal)));
     const isRestorable = (): boolean =>
       coveragesOf(this.timeline).some(({ fromMs, toMs }) => toMs >= Math.max(fromMs, timeMs));

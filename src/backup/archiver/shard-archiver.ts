@@ -18,6 +18,7 @@ import { MAX_PAGE_BYTES } from '#storage/feed/page.ts';
 import { ORIGIN } from '#storage/feed/position.ts';
 import { type ChainWriter, isChainDamage } from './chain-writer.ts';
 import { ChainEnd, type EndReason, feedError } from './errors.ts';
+import { Lag } from './lag.ts';
 import type { ShardMembers } from './shard-members.ts';
 import { LastError } from '#service/companion/last-error.ts';
 import { pause, waitFor } from '#service/retry/wait.ts';
@@ -51,7 +52,7 @@ export class ShardArchiver {
   readonly #options: ShardArchiverOptions;
   readonly #feed: FeedReader;
   readonly #stopping = new AbortController();
-  readonly #startedMs = Date.now();
+  readonly #lag: Lag;
   /** The writer's chain is known to belong to this incarnation of the shard. */
   #isAttached = false;
   #endReason: EndReason | null = null;
@@ -66,6 +67,8 @@ export class ShardArchiver {
     this.members = members;
     this.error = new LastError(log, 'archiving');
     this.#options = options;
+    const { chain } = options.writer;
+    this.#lag = new Lag(chain === null || isClosed(chain) ? 0 : lastTimeOf(chain));
     // With a backlog, round trips limit the throughput, so each page then becomes one large range.
     const pageBytes = Math.min(MAX_PAGE_BYTES, 2 * limits().sizeBytes);
     this.#feed = new FeedReader({ shard: name, members: () => members.clients(), pageBytes });
@@ -88,11 +91,8 @@ export class ShardArchiver {
     };
   }
 
-  lagMs(nowMs: number): number {
-    if (this.status.state === 'closed') return 0;
-    const { chain } = this.#options.writer;
-    const timeMs = chain === null || isClosed(chain) ? 0 : lastTimeOf(chain);
-    return Math.max(0, nowMs - (timeMs === 0 ? this.#startedMs : timeMs));
+  get lagMs(): number {
+    return this.status.state === 'closed' ? 0 : this.#lag.valueMs;
   }
 
   /** Archives until the chain is closed or {@link stop} is called. Never rejects. */
@@ -197,6 +197,7 @@ export class ShardArchiver {
     const { writer, onStored } = this.#options;
     if (await writer.append(header, builder.pages)) onStored(builder.sizeBytes);
     else interruption.abort();
+    if (writer.chain !== null) this.#lag.stored(writer.chain);
     this.error.clear();
   }
 
@@ -218,6 +219,7 @@ export class ShardArchiver {
       }
       builder.add(page.frames);
       const isCaughtUp = page.lastIndex <= builder.last.index;
+      if (isCaughtUp) this.#lag.caughtUp(builder.last.index);
       // A RETIRE entry has no effect on a shard that is importing slots, so a member must confirm it.
       hasRetireEntry ||= builder.migrations.some(({ entry }) => entry.op === 'retire');
       if (hasRetireEntry && retiredIndex === Infinity)

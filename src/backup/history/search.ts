@@ -76,7 +76,7 @@ class ChainCursor {
     const { key, period, limit } = this.#query;
     const database = key?.database ?? 0;
     const physicalDb = part === null ? database : await physicalDbIn(archive.store, part, database);
-    const bounds = { shard: chain.shard, firstIndex, endIndex: this.#endIndex, period, limit };
+    const bounds = { chain, firstIndex, endIndex: this.#endIndex, period, limit };
     const scan = new SegmentScan(bounds, new BatchScanner(key, physicalDb));
     for await (const { entries } of archive.ranges(chain, firstIndex)) {
       if (!scan.push(entries)) break;

@@ -4,6 +4,7 @@
  */
 import type { HistoryEvent } from '#protocol/backup/archive-tasks.ts';
 import type { Period } from '#protocol/backup/archiver.ts';
+import { type Chain, latestTimeOf } from '#backup/timeline/chain.ts';
 import { type EffectsSink, EntryDecoder, IGNORED_EVENTS } from '#storage/feed/decoder.ts';
 import { FrameCursor } from '#storage/feed/frames.ts';
 import { effectsFlags, FIRST_PART, KIND_EFFECTS } from '#storage/feed/payload.ts';
@@ -14,7 +15,7 @@ import type { Deletions } from './mass-deletions.ts';
 const INTERVAL_MS = 1000;
 
 export interface ScanBounds {
-  readonly shard: string;
+  readonly chain: Chain;
   readonly firstIndex: number;
   /** The first index of the next segment. */
   readonly endIndex: number;
@@ -45,9 +46,10 @@ export class SegmentScan {
 
   /** Scans the entries of the next range. Returns false if the segment has ended. */
   push(entries: Uint8Array): boolean {
-    const { firstIndex, endIndex, period } = this.#bounds;
+    const { chain, firstIndex, endIndex, period } = this.#bounds;
     for (const frame = new FrameCursor(entries); frame.next();) {
-      const { index, timeMs } = frame;
+      const { index } = frame;
+      const timeMs = Math.min(frame.timeMs, latestTimeOf(chain, index));
       if (index < firstIndex) continue;
       if (timeMs > period.toMs || (index >= endIndex && !continuesUnit(frame))) return false;
       if (timeMs > 0) this.firstTimeMs = Math.min(this.firstTimeMs, timeMs);
@@ -58,11 +60,13 @@ export class SegmentScan {
   }
 
   #scanBatch(bytes: Uint8Array, start: number, end: number): void {
-    const { shard, period, limit } = this.#bounds;
+    const { chain, period, limit } = this.#bounds;
+    const { shard } = chain;
     const index = this.#index;
     this.#scanner.scan(bytes, start, end);
     // A restore of a standby is cut by the same time.
-    const timeMs = this.#scanner.sourceTimeMs || this.#decoder.shardTimeMs;
+    const timeMs =
+      this.#scanner.sourceTimeMs || Math.min(this.#decoder.shardTimeMs, latestTimeOf(chain, index));
     if (timeMs < period.fromMs) return;
     const { findings, deletedKeys: keys } = this.#scanner;
     for (const finding of findings) this.events.push({ shard, index, timeMs, ...finding });

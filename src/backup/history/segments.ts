@@ -5,7 +5,7 @@ import type { Period } from '#protocol/backup/archiver.ts';
 import type { Part } from '#protocol/backup/manifest.ts';
 import { readPart } from '#backup/job/stored-backups.ts';
 import type { Store } from '#backup/store/store.ts';
-import { type Base, type Chain, lastTimeOf } from '#backup/timeline/chain.ts';
+import { type Base, type Chain, lastTimeOf, latestTimeOf } from '#backup/timeline/chain.ts';
 import { isBoundTo } from '#backup/timeline/windows.ts';
 import { DATABASE_COUNT, DATABASE_MAP_TABLE, tableOf } from '#storage/keyspace/databases.ts';
 import { OP_WHOLE } from '#storage/snapshot/format.ts';
@@ -45,7 +45,8 @@ export async function* segmentsOf(
   }
   yield* manifests
     .flatMap(({ parts }) => parts)
-    .filter(({ shard, shardTimeMs }) => shard === chain.shard && shardTimeMs <= period.toMs)
+    .filter(({ shard }) => shard === chain.shard)
+    .filter((part) => Math.min(part.shardTimeMs, latestTimeOf(chain, part.index)) <= period.toMs)
     .toSorted((a, b) => b.index - a.index)
     .map((part) => ({ firstIndex: part.index + 1, part }));
 }

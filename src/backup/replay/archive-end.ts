@@ -8,6 +8,8 @@ import type { OpenArchive } from './open-archives.ts';
 const UPLOAD_MS = 3000;
 /** An archive whose next range is overdue by more is not waited for. */
 const OVERDUE_MS = 60_000;
+/** An archive that broke off within this time counts as having ended with its cluster. */
+const RECENT_MS = 10 * 60_000;
 
 export interface CurrentArchive {
   readonly opened: OpenArchive;
@@ -47,6 +49,16 @@ export async function awaitLastEntries(opened: OpenArchive): Promise<CurrentArch
 export function whyIncomplete({ opened: { timeline }, neededMs }: CurrentArchive): string {
   if (endOf(openChains(timeline)) < neededMs) return 'the archive does not reach the present';
   return timeline.isOutlived === true ? 'the archive ended while its cluster kept running' : '';
+}
+
+/** Returns a fault if the archiver did not stop in order, and the archive does not end near the present; else ''. */
+export function whyOutdated(timeline: Timeline): string {
+  const chains = openChains(timeline);
+  const intervalMs = intervalOf(chains);
+  const isOld = Math.abs(Date.now() - endOf(chains)) > intervalMs + RECENT_MS;
+  return intervalMs > 0 && isOld
+    ? 'the archive breaks off, and its cluster may have kept running'
+    : '';
 }
 
 /** Returns the newest chain of each shard that still exists. */

@@ -18,6 +18,8 @@ export interface CutRequest extends Pick<RecoveryTarget, 'indexes'> {
   readonly flushes: ReadonlyMap<Chain, number>;
   /** A following shard keeps all that it has received, although some streams are ahead of the time. */
   readonly isLatest: boolean;
+  /** Every shard keeps all its archived entries, although some are later than the time. */
+  readonly keepsAll?: boolean;
 }
 
 export interface PlannedShard {
@@ -49,7 +51,7 @@ export async function cutShards(
   const overrides = overridesOf(named, request);
   if (typeof overrides === 'string') return { reason: overrides, period: ALWAYS };
   const limitsOf = (chain: Chain): CutLimits => ({
-    timeMs: overrides.has(chain) ? Infinity : request.timeMs,
+    timeMs: overrides.has(chain) || request.keepsAll === true ? Infinity : request.timeMs,
     sourceTimeMs: overrides.has(chain) || request.isLatest ? Infinity : request.timeMs,
     index: overrides.get(chain) ?? (request.flushes.get(chain) ?? Infinity) - 1,
   });
@@ -60,7 +62,10 @@ export async function cutShards(
   };
   const logs = await Array.fromAsync(prefetched(coverage.chains, CONCURRENT_SHARDS, cut));
   const assignments =
-    lateBaseBlocker(logs, limitsOf) ?? lagBlocker(logs, limitsOf) ?? (await assign(logs, coverage));
+    lateBaseBlocker(logs, limitsOf) ??
+    clockBlocker(logs, request.timeMs) ??
+    lagBlocker(logs, limitsOf) ??
+    (await assign(logs, coverage));
   if ('reason' in assignments) return assignments;
   const all = logs.map((log, at) => ({ log, assignment: assignments[at] }));
   const cuts = all
@@ -122,6 +127,17 @@ function lateBaseBlocker(
   if (past === undefined) return null;
   const reason = `the base backup already contains shard ${past.name} up to index ${past.baseIndex}`;
   return { reason, period: ALWAYS };
+}
+
+/** Returns a blocker if a shard's clocks were ahead at the time, so that its entries do not show where to cut. */
+function clockBlocker(logs: readonly ShardLog[], timeMs: number): Blocker | null {
+  const log = logs.find(
+    ({ undatedUntilMs, cutTimeMs }) => undatedUntilMs > 0 && cutTimeMs < timeMs,
+  );
+  if (log === undefined) return null;
+  const fault = `the clocks of shard ${log.name} were ahead after index ${log.cutIndex}`;
+  const reason = `${fault}, so only an index can select a later entry before their return`;
+  return { reason, period: { fromMs: log.cutTimeMs + 1, toMs: log.undatedUntilMs - 1 } };
 }
 
 /** Returns a blocker if a following shard never received the source's writes up to the time. */

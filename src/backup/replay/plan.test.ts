@@ -152,12 +152,26 @@ test('latest and beforeFlush need a time while the cluster has outlived its arch
 test('latest works after a disaster, but not behind a cluster that serves', async () => {
   const cluster = await RecordedCluster.create();
   await cluster.addShard('0001', ALL);
+  const endMs = Date.now() - 120_000;
+  await cluster.takeBase(endMs - 2000);
+  cluster.nextRangeMs = 5000;
+  await cluster.store(endMs);
+  expect(await cluster.plan('latest')).toMatchObject({ timeMs: endMs - 1 });
+  const task = { ...cluster.replayTask('latest'), task: 'plan', existedAtMs: endMs + 1 } as const;
+  expect(await failureOf(lastReport(task))).toMatch(/^Ambiguous: .*the present/);
+});
+
+test('latest refuses an archive that broke off long ago, unless a base backup is named', async () => {
+  const cluster = await RecordedCluster.create();
+  await cluster.addShard('0001', ALL);
   await cluster.takeBase(1000);
   cluster.nextRangeMs = 5000;
   await cluster.store(3000);
-  expect(await cluster.plan('latest')).toMatchObject({ timeMs: 2999 });
-  const task = { ...cluster.replayTask('latest'), task: 'plan', existedAtMs: 3001 } as const;
-  expect(await failureOf(lastReport(task))).toMatch(/^Ambiguous: .*the present.*:02.999Z/);
+  const failure = await failureOf(cluster.plan('latest'));
+  expect(failure).toMatch(/^Ambiguous: the archive breaks off.*:02.999Z/);
+  const task = cluster.replayTask('latest');
+  const target = { ...task.target, base: failure.split(' ').at(-1) ?? '' };
+  expect(await lastReport({ ...task, target, task: 'plan' })).toMatchObject({ timeMs: 2999 });
 });
 
 test('a replay to a read-only location fails before it reads any data', async () => {
@@ -188,7 +202,7 @@ test('unreadable objects prevent latest only if they can hold a later time', asy
   expect(await failureOf(cluster.plan('latest'))).toMatch(/^Damaged: .*:04.999Z$/);
 });
 
-test('a RELEASE whose import is not archived is refused, and latest precedes it', async () => {
+test('a RELEASE whose import is not archived is refused, and the refusal names the time before it', async () => {
   const cluster = await RecordedCluster.create();
   const source = await cluster.addShard('0001', ALL);
   const target = await cluster.addShard('0002');
@@ -198,5 +212,5 @@ test('a RELEASE whose import is not archived is refused, and latest precedes it'
   Array.from(source.migrate(target, UPPER));
   await cluster.store(4000, 100, [source]);
   expect(await failureOf(cluster.plan(3000))).toMatch(/lacks their import.*time is .*:01.999Z$/);
-  expect(await cluster.plan('latest')).toMatchObject({ timeMs: 1999 });
+  expect(await failureOf(cluster.plan('latest'))).toMatch(/^Ambiguous: .*name the time .*:01.999Z/);
 });

@@ -3,9 +3,16 @@ import type { Archive } from '#backup/archive/archive.ts';
 import type { ArchiveSource, PlanReport, RecoveryTarget } from '#protocol/backup/archive-tasks.ts';
 import { BackupJobError } from '#backup/job/errors.ts';
 import type { Store } from '#backup/store/store.ts';
-import type { Base } from '#backup/timeline/chain.ts';
+import type { Base, Chain } from '#backup/timeline/chain.ts';
 import { windowsOf } from '#backup/timeline/windows.ts';
-import { awaitLastEntries, awaitTime, type CurrentArchive, whyIncomplete } from './archive-end.ts';
+import {
+  awaitLastEntries,
+  awaitTime,
+  type CurrentArchive,
+  openChains,
+  whyIncomplete,
+  whyOutdated,
+} from './archive-end.ts';
 import { findFlush } from './before-flush.ts';
 import {
   coveragesAt,
@@ -52,14 +59,14 @@ export async function planReplay(
       `to restore without it and any later writes, name a time such as ${formatTime(timeMs)}`,
     );
   }
+  if (time === 'latest') {
+    const whole = await planAt(opened, { ...request, keepsAll: true });
+    if (!('reason' in whole)) return acceptLatest(whole, current, base, true);
+  }
   for (;;) {
     const result = await planAt(opened, request);
-    if (!('reason' in result)) {
-      const fault = time === 'latest' && base === '' ? whyIncomplete(current) : '';
-      if (fault === '') return result;
-      const fix = `to restore without them, name the time ${formatTime(result.timeMs)} (the end of the archive)`;
-      throw new BackupJobError('Ambiguous', `${fault}, so it may lack later writes: ${fix}`);
-    }
+    if (!('reason' in result))
+      return time === 'latest' ? acceptLatest(result, current, base, false) : result;
     const hasEarlierTime = Number.isFinite(result.beforeMs) && result.beforeMs < request.timeMs;
     if (target.time !== 'latest' || !hasEarlierTime) {
       const refusal = notRestorable(request.timeMs, result);
@@ -67,6 +74,23 @@ export async function planReplay(
     }
     request = { ...request, timeMs: result.beforeMs, isLatest: false };
   }
+}
+
+/**
+ * Throws `Ambiguous` if the plan may lack writes, unless the request accepts that by naming a base backup.
+ * @param keepsAll the plan has every archived entry.
+ */
+function acceptLatest(plan: Plan, current: CurrentArchive, base: string, keepsAll: boolean): Plan {
+  // The newest ranges of a running cluster may not fit together yet.
+  const isCurrent = keepsAll || (current.neededMs > 0 && plan.timeMs + 1 >= current.neededMs);
+  const fault =
+    whyIncomplete(current) ||
+    whyOutdated(current.opened.timeline) ||
+    (isCurrent ? '' : 'the last entries of the archive cannot be replayed');
+  if (fault === '' || base !== '') return plan;
+  const end = `name the time ${formatTime(plan.timeMs)} (the end of the archive)`;
+  const fix = `to restore without them, ${end} or the base backup ${plan.base.manifest.backup}`;
+  throw new BackupJobError('Ambiguous', `${fault}, so it may lack later writes: ${fix}`);
 }
 
 export function planReport({ archive, timeMs, base, cuts }: Plan): PlanReport {
@@ -115,6 +139,8 @@ async function planAt(
     period: { fromMs: timeMs, toMs: timeMs },
   };
   for (const coverage of coveragesAt(timeline, timeMs)) {
+    const lacks = (chain: Chain): boolean => !coverage.chains.includes(chain);
+    if (request.keepsAll === true && openChains(timeline).some(lacks)) continue;
     const result = await cutShards(archive, coverage, request);
     if ('cuts' in result) {
       // A restore to the time of a flush would include it, so the plan reports the millisecond before.

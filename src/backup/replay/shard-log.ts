@@ -5,7 +5,13 @@ import type { SlotRange } from '#base/slot.ts';
 import type { Part } from '#protocol/backup/manifest.ts';
 import { readHead } from '#backup/job/restore-source.ts';
 import { damaged } from '#backup/job/stored-backups.ts';
-import type { Base, Chain, Following, RangeHeader } from '#backup/timeline/chain.ts';
+import {
+  type Base,
+  type Chain,
+  type Following,
+  latestTimeOf,
+  type RangeHeader,
+} from '#backup/timeline/chain.ts';
 import { followedSourceOf } from '#backup/timeline/source-time.ts';
 import { isBoundTo } from '#backup/timeline/windows.ts';
 import { EntryDecoder, IGNORED_EVENTS } from '#storage/feed/decoder.ts';
@@ -15,6 +21,9 @@ import type { SnapshotHead } from '#storage/snapshot/format.ts';
 import { MigrationLog, type Release } from './migration-log.ts';
 import type { ReplayedShard } from './shard-replayer.ts';
 import type { CutShard } from './slot-assignment.ts';
+
+/** An entry that is dated further in the future was logged while the clocks were ahead. */
+const CLOCK_SKEW_MS = 60_000;
 
 /** A cut precedes the first entry that exceeds a limit. */
 export interface CutLimits {
@@ -42,6 +51,8 @@ export class ShardLog implements CutShard {
   isCutBySource = false;
   /** The time of the promotion that the cut precedes; Infinity for any other cut. */
   promotedMs = Infinity;
+  /** If the cut precedes an entry that was logged while the clocks were ahead: its latest possible time. Otherwise 0. */
+  undatedUntilMs = 0;
   readonly #archive: Archive;
   readonly #decoder = new EntryDecoder(IGNORED_EVENTS);
   /** The state at the cut. */
@@ -74,7 +85,7 @@ export class ShardLog implements CutShard {
     this.baseSlots = part?.slots ?? [];
     this.cutIndex = this.baseIndex;
     this.cutTerm = part?.term ?? 0;
-    this.cutTimeMs = part?.shardTimeMs ?? 0;
+    this.cutTimeMs = this.#dated(this.baseIndex, part?.shardTimeMs ?? 0);
     this.#readIndex = this.baseIndex;
     this.#following = FollowingTracker.startingAt(head ?? {}).state;
     const slots = this.baseSlots.map(([first, last]) => ({ first, last, epoch: 1 }));
@@ -101,7 +112,7 @@ export class ShardLog implements CutShard {
       }
       this.cutIndex = header.last.index;
       this.cutTerm = header.last.term;
-      this.cutTimeMs = header.timeMs;
+      this.cutTimeMs = this.#dated(header.last.index, header.timeMs);
     }
   }
 
@@ -112,6 +123,11 @@ export class ShardLog implements CutShard {
         return true;
     }
     return false;
+  }
+
+  /** An entry that was logged while the clocks were ahead counts as logged at their return. */
+  #dated(index: number, timeMs: number): number {
+    return Math.min(timeMs, latestTimeOf(this.chain, index));
   }
 
   async *#unreadHeaders(): AsyncGenerator<RangeHeader> {
@@ -129,7 +145,8 @@ export class ShardLog implements CutShard {
     const { following, after, last } = header;
     const changesRole = following?.changes.some(({ index }) => index > after.index) === true;
     if (last.index >= limits.index || changesRole) return false;
-    if (this.#following?.isFollowing !== true) return header.timeMs <= limits.timeMs;
+    if (this.#following?.isFollowing !== true)
+      return this.#dated(last.index, header.timeMs) <= limits.timeMs;
     if (following === undefined || header.hasSplitUnit === true) return false;
     return followedSourceOf(following).newestMs <= limits.sourceTimeMs;
   }
@@ -145,19 +162,24 @@ export class ShardLog implements CutShard {
     while (frame.next()) {
       if (frame.index <= this.baseIndex) continue;
       const wasFollowing = tracker.state?.isFollowing === true;
-      if (frame.index > limits.index || (!wasFollowing && frame.timeMs > limits.timeMs))
+      const timeMs = this.#dated(frame.index, frame.timeMs);
+      if (frame.index > limits.index) return true;
+      if (!wasFollowing && timeMs > limits.timeMs) {
+        if (timeMs < frame.timeMs) this.undatedUntilMs = timeMs;
+        else if (timeMs > Date.now() + CLOCK_SKEW_MS) this.undatedUntilMs = Infinity;
         return true;
+      }
       this.#decoder.decode(frame, sink);
       // A cut before the last entry of a unit excludes the whole unit.
       if (wasFollowing && this.isCutBySource) return true;
-      if (tracker.state?.isFollowing !== true && frame.timeMs > limits.timeMs) {
-        this.promotedMs = frame.timeMs;
+      if (tracker.state?.isFollowing !== true && timeMs > limits.timeMs) {
+        this.promotedMs = timeMs;
         return true;
       }
       this.#following = tracker.state;
       this.cutIndex = frame.index;
       this.cutTerm = frame.term;
-      this.cutTimeMs = Math.max(this.cutTimeMs, frame.timeMs);
+      this.cutTimeMs = Math.max(this.cutTimeMs, timeMs);
     }
     return this.cutIndex >= limits.index;
   }

@@ -47,8 +47,10 @@ export interface RangeHeader {
   readonly after: Position;
   /** Equal to `after` if the range is empty, which only a closing range can be. */
   readonly last: Position;
-  /** The latest shard time in the chain up to `last`; 0 if there is no effects entry yet. */
+  /** The shard time after `last`; 0 if there is no effects entry yet. */
   readonly timeMs: number;
+  /** The most recent rewinds of the shard time up to `last`, oldest first. Absent if there is none. */
+  readonly rewinds?: readonly Rewind[];
   readonly migrations: readonly ArchivedMigration[];
   readonly digests: readonly CheckpointDigest[];
   /** The shard is retired, so no range follows. */
@@ -62,6 +64,12 @@ export interface RangeHeader {
   readonly following?: Following;
   /** With `following`: the range has a unit of several entries, whose changes `following` omits. */
   readonly hasSplitUnit?: boolean;
+}
+
+/** An entry that set the shard time back to `timeMs`, because it was ahead of the clocks. */
+export interface Rewind {
+  readonly index: number;
+  readonly timeMs: number;
 }
 
 /** A shard's following state, as far as the entries up to some index show it. */
@@ -136,6 +144,19 @@ export function lastPositionOf({ tail, after }: Chain): Position {
 export function lastTimeOf({ tail }: Chain): number {
   return tail?.timeMs ?? 0;
 }
+
+/**
+ * Returns the latest time at which the entry at `index` can have been logged; Infinity if no rewind follows it. An entry
+ * with a later time was logged while the clocks were ahead. Times that are capped by this limit never decrease.
+ */
+export function latestTimeOf({ tail }: Chain, index: number): number {
+  let latestMs = Infinity;
+  for (const rewind of tail?.rewinds ?? NO_REWINDS)
+    if (rewind.index > index) latestMs = Math.min(latestMs, rewind.timeMs);
+  return latestMs;
+}
+
+const NO_REWINDS: readonly Rewind[] = [];
 
 /** Returns the time of the newest archived entry; 0 if there is none. */
 export function endTimeOf(chains: readonly Chain[]): number {

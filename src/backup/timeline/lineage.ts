@@ -63,7 +63,7 @@ function rolesOf({ bases, chains }: Timeline, shard: string): Role[] {
     if (part === undefined) return [];
     const { isFollowing = false, sourceId = '' } = base.binding.lineage?.following[shard] ?? {};
     const chain = base.binding.chains[shard];
-    return [{ chain, index: part.index, timeMs: startTimeOf(base), isFollowing, sourceId }];
+    return [{ chain, index: part.index, timeMs: startTimeOf(base, chains), isFollowing, sourceId }];
   });
   const changes = chains
     .filter((chain) => chain.shard === shard)

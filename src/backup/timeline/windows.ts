@@ -12,6 +12,7 @@ import {
   isClosed,
   isSameChain,
   lastTimeOf,
+  latestTimeOf,
   type Timeline,
 } from './chain.ts';
 import { sourceTimeOfBase, sourceTimeOfTail } from './source-time.ts';
@@ -31,9 +32,18 @@ interface Limit {
 }
 
 /** Returns the earliest time that a base can restore. */
-export function startTimeOf({ manifest, binding }: Base): number {
-  const times = manifest.parts.map(({ shardTimeMs }) => shardTimeMs);
-  return Math.max(Date.parse(manifest.startedAt), binding.timeMs, ...times);
+export function startTimeOf(base: Base, chains: readonly Chain[]): number {
+  const { manifest, binding } = base;
+  const limits = manifest.parts.map(({ shard, index }) => {
+    const chain = chains.find((one) => one.shard === shard && isBoundTo(base, one));
+    return chain === undefined ? Infinity : latestTimeOf(chain, index);
+  });
+  const times = manifest.parts.map(({ shardTimeMs }, at) => Math.min(shardTimeMs, limits[at]));
+  // If the clocks were ahead during the backup, it precedes the rewinds of its shards.
+  const rewinds = limits.filter(Number.isFinite);
+  const latestMs = rewinds.length === 0 ? Infinity : Math.max(...rewinds);
+  const startedMs = Math.max(Date.parse(manifest.startedAt), binding.timeMs);
+  return Math.max(Math.min(startedMs, latestMs), ...times);
 }
 
 export function isBoundTo({ binding }: Base, { shard, number }: ChainId): boolean {
@@ -90,7 +100,7 @@ function coverageOf(base: Base, timeline: Timeline): Coverage {
   const chains = [...bound, ...later.filter(({ after }) => after.index === 0)];
   // All chains are closed only if the chain of the shard that took their slots is lost.
   const finiteMs = toMs === Infinity ? Math.max(...chains.map(lastTimeOf)) - 1 : toMs;
-  return { base, chains, limit, fromMs: startTimeOf(base), toMs: finiteMs };
+  return { base, chains, limit, fromMs: startTimeOf(base, bound), toMs: finiteMs };
 }
 
 /** An archiver that lacks the key of a shard's chain begins a second `New` chain for the same shard. */
