@@ -191,5 +191,5 @@ spec:
           x-kubernetes-validations:
             - rule: self.metadata.name.matches('^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$') && !self.metadata.name.contains('--')
               message: the name must be 1 to 40 lower-case letters, digits and single hyphens, start with a letter and end with a letter or digit
-            - rule: self.metadata.name != 'open-access'
-              message: open-access is built in and cannot be defined
+            - rule: "!(self.metadata.name in ['open-access', 'generated-password'])"
+              message: open-access and generated-password are built in and cannot be defined

@@ -176,12 +176,11 @@ spec:
                   type: boolean
                   default: true
                 aclName:
-                  description: The name of the ACL that lists the users of the cluster. The built-in ACL open-access gives every client full access without a password.
+                  description: "The ACL that lists the users of the cluster. Two ACLs are built in: generated-password has the user default, whose password is in the connection Secret, and open-access gives every client full access without a password. If unset, a new cluster gets generated-password, and an existing cluster keeps the ACL in status.acl.name."
                   type: string
-                  minLength: 1
                   maxLength: 40
-                  pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
-                  default: open-access
+                  pattern: ^([a-z]([-a-z0-9]*[a-z0-9])?)?$
+                  default: ""
                 snapshotName:
                   description: The Snapshot in the same namespace to restore into a new cluster. Cannot be changed. Ignored if existing volumes are adopted.
                   type: string
@@ -1749,20 +1748,19 @@ spec:
                       maximum: 31536000
                       default: 120
                     clientAuth:
-                      description: Whether clients must present a certificate.
+                      description: Whether clients must present a certificate. If unset, they need none. To end Required, set another value.
                       type: string
                       enum:
                         - None
                         - Optional
                         - Required
-                      default: None
                   default: {}
                 access:
                   description: Network access to the cluster, enforced by a NetworkPolicy.
                   type: object
                   properties:
                     from:
-                      description: The peers that can connect; other connections time out. If unset, any source can connect, except that an open-access cluster allows only its own namespace.
+                      description: The peers that the NetworkPolicy admits. If unset, it admits the namespace of the cluster, or any source if the cluster has its own ACL and every user must log in. Once set, the field can be changed but not removed.
                       type: array
                       maxItems: 50
                       x-kubernetes-list-type: atomic
@@ -1990,9 +1988,6 @@ spec:
                 - rule: "!(self.port in [9121, 9443, 16379, 16380])"
                   message: "port must not be 9121, 9443, 16379, 16380: these ports are reserved"
                   fieldPath: .port
-                - rule: self.tlsEnabled || self.aclName == 'open-access'
-                  message: "aclName must be open-access if TLS is disabled: passwords would be sent in plaintext"
-                  fieldPath: .aclName
                 - rule: self.?resources.?limits.?memory.hasValue() || !(self.?resources.?requests.?cpu.hasValue() || self.?resources.?requests.?memory.hasValue() || self.?resources.?limits.?cpu.hasValue())
                   message: "resources, when set, must have limits.memory: maxmemory is derived from it"
                   fieldPath: .resources
@@ -2103,6 +2098,15 @@ spec:
                 - rule: self.clusterMode || (has(oldSelf.clusterMode) && !oldSelf.clusterMode)
                   message: "clusterMode cannot be turned off: only a new cluster can use standalone mode"
                   fieldPath: .clusterMode
+                - rule: ((has(self.access) && has(self.access.from)) || (has(self.securityGroupIds) && self.securityGroupIds.size() > 0)) || !((has(oldSelf.access) && has(oldSelf.access.from)) || (has(oldSelf.securityGroupIds) && oldSelf.securityGroupIds.size() > 0))
+                  message: "the cluster restricts its clients, so set access.from or securityGroupIds; the peer {namespaceSelector: {}} admits all pods"
+                  fieldPath: .access.from
+                - rule: "!has(self.external) || self.external.type != 'LoadBalancer' || (has(self.external) && has(self.external.loadBalancerSourceRanges) && self.external.loadBalancerSourceRanges.size() > 0) || !(has(oldSelf.external) && has(oldSelf.external.loadBalancerSourceRanges) && oldSelf.external.loadBalancerSourceRanges.size() > 0)"
+                  message: external.loadBalancerSourceRanges cannot be removed; the range 0.0.0.0/0 admits all sources
+                  fieldPath: .external.loadBalancerSourceRanges
+                - rule: "(has(self.tls) && has(self.tls.clientAuth) ? self.tls.clientAuth : '') != '' || (has(oldSelf.tls) && has(oldSelf.tls.clientAuth) ? oldSelf.tls.clientAuth : '') != 'Required'"
+                  message: tls.clientAuth is Required and cannot be removed; None admits clients without a certificate
+                  fieldPath: .tls.clientAuth
             status:
               description: The observed state of the cluster.
               type: object
@@ -2180,11 +2184,21 @@ spec:
                       minimum: 1
                       maximum: 65535
                 connectionSecretName:
-                  description: The Secret with hosts, port, URIs and CA for clients.
+                  description: The Secret with the hosts, port, URIs and CA for clients, and with the generated password if there is one.
                   type: string
                   maxLength: 253
+                binding:
+                  description: The connection Secret, for implementations of Service Binding.
+                  type: object
+                  required:
+                    - name
+                  properties:
+                    name:
+                      description: The name of the Secret.
+                      type: string
+                      maxLength: 253
                 reachableFrom:
-                  description: The sources that can connect, as determined by spec.access, spec.securityGroupIds and spec.aclName.
+                  description: The sources that the NetworkPolicy admits, as determined by spec.access, spec.securityGroupIds and spec.aclName.
                   type: string
                   maxLength: 1024
                 effective:
@@ -2469,7 +2483,7 @@ spec:
                     - desiredRevision
                   properties:
                     name:
-                      description: The name of the ACL.
+                      description: The name of the ACL, also if spec.aclName is unset.
                       type: string
                       maxLength: 63
                     appliedRevision:

@@ -74,14 +74,14 @@ spec:
                     - type
                   properties:
                     type:
-                      description: "password: with one of the listed passwords. no-password: with the user name alone. iam: with a ServiceAccount token."
+                      description: "password: with one of the listed passwords, or with a generated one if none is listed. no-password: with the user name alone. iam: with a ServiceAccount token."
                       type: string
                       enum:
                         - password
                         - no-password
                         - iam
                     passwords:
-                      description: Secret keys with one password, or two during a rotation. A password must be 16 to 128 bytes long.
+                      description: Secret keys with one password, or two during a rotation. A password must be 16 to 128 bytes long. If the list is empty, each cluster generates a password and stores it in the Secret CLUSTER-connection-USER.
                       type: array
                       maxItems: 2
                       x-kubernetes-list-type: atomic
@@ -119,8 +119,8 @@ spec:
                 - rule: "!self.accessString.matches('(?i)(^|[ (])([><#!]|(nopass|resetpass|reset)($|[ )]))')"
                   message: "accessString must not set passwords: remove nopass, resetpass, reset and rules that start with > < # or !, and use authenticationMode"
                   fieldPath: .accessString
-                - rule: (self.authenticationMode.type == 'password') == (self.authenticationMode.?passwords.orValue([]).size() > 0)
-                  message: authenticationMode.passwords is required for type password and not allowed for other types
+                - rule: self.authenticationMode.type == 'password' || self.authenticationMode.?passwords.orValue([]).size() == 0
+                  message: authenticationMode.passwords requires type password
                   fieldPath: .authenticationMode
                 - rule: self.authenticationMode.type == 'iam' || self.authenticationMode.?serviceAccounts.orValue([]).size() == 0
                   message: authenticationMode.serviceAccounts requires type iam

@@ -242,7 +242,7 @@ jobs:
 
 # Settings for the chart's test (helm test), which writes and reads one key.
 test:
-  # The name of an existing open-access cluster to test. If empty, the test creates a small cluster and deletes it.
+  # The name of an existing cluster to test, with a generated password or open access. If empty, the test creates a small cluster and deletes it.
   cluster: ""
   # The namespace of the test cluster. If empty, it is the first of watchNamespaces that exists, or else the release namespace.
   namespace: ""

@@ -5,8 +5,25 @@ import type { Named, Rule } from './schema/rules.ts';
 import { choice, object, present, set, text } from './schema/schema.ts';
 import type { ValueOf } from './schema/schema.ts';
 
-/** The built-in ACL, which has no object. It allows every client to run every command. */
+/** A built-in ACL, which has no object. It allows every client to run every command. */
 export const OPEN_ACCESS = 'open-access';
+/** The built-in ACL of a new cluster on Kubernetes. Its only user, `default`, has a generated password. */
+export const GENERATED_PASSWORD = 'generated-password';
+
+export function isBuiltInAcl(name: string): boolean {
+  return name === OPEN_ACCESS || name === GENERATED_PASSWORD;
+}
+
+interface AclFields {
+  readonly spec?: { readonly aclName?: string };
+  readonly status?: { readonly acl?: { readonly name?: string } };
+}
+
+/** Returns the ACL of a MemoryCluster. A manifest that omits `aclName` leaves the cluster's access as it is. */
+export function aclNameOf(cluster: object): string {
+  const { spec, status }: AclFields = cluster;
+  return (spec?.aclName ?? '') || (status?.acl?.name ?? GENERATED_PASSWORD);
+}
 
 const userName = text('The name of a User.', USER_NAME);
 
@@ -49,10 +66,10 @@ export const aclRootRules: readonly Rule<Named>[] = [
   nameRule('A1'),
   rule({
     id: 'A2',
-    name: 'NotOpenAccess',
+    name: 'NotBuiltIn',
     field: 'metadata.name',
-    cel: `self.metadata.name != '${OPEN_ACCESS}'`,
-    message: `${OPEN_ACCESS} is built in and cannot be defined`,
-    check: (self) => self.metadata.name !== OPEN_ACCESS,
+    cel: `!(self.metadata.name in ['${OPEN_ACCESS}', '${GENERATED_PASSWORD}'])`,
+    message: `${OPEN_ACCESS} and ${GENERATED_PASSWORD} are built in and cannot be defined`,
+    check: (self) => !isBuiltInAcl(self.metadata.name),
   }),
 ];

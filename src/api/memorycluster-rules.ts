@@ -8,6 +8,7 @@ import { changeCaptureRules } from './capture/rules.ts';
 import { externalRules } from './external.ts';
 import { followRules } from './follow/rules.ts';
 import type { MemoryClusterSpec } from './memorycluster.ts';
+import { omissionRules } from './omission-rules.ts';
 import {
   hasTarget,
   hasValidTime,
@@ -145,14 +146,6 @@ const stateRules: readonly Rule<MemoryClusterSpec>[] = [
     cel: `!(self.port in [${RESERVED_PORTS.join(', ')}])`,
     message: `port must not be ${RESERVED_PORTS.join(', ')}: these ports are reserved`,
     check: (self) => !RESERVED_PORTS.includes(self.port),
-  }),
-  rule({
-    id: 'S4',
-    name: 'PlainNeedsOpenAccess',
-    field: 'aclName',
-    cel: "self.tlsEnabled || self.aclName == 'open-access'",
-    message: 'aclName must be open-access if TLS is disabled: passwords would be sent in plaintext',
-    check: (self) => self.tlsEnabled || self.aclName === 'open-access',
   }),
   rule({
     id: 'S6',
@@ -384,4 +377,5 @@ export const memoryClusterRules: readonly Rule<MemoryClusterSpec>[] = [
   ...dataTieringRules,
   ...changeCaptureRules,
   ...transitions,
+  ...omissionRules,
 ];

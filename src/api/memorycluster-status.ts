@@ -187,9 +187,15 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
     'The endpoint for clients outside Kubernetes. Set once spec.external has an address.',
     endpointFields,
   ),
-  connectionSecretName: text('The Secret with hosts, port, URIs and CA for clients.', reference),
+  connectionSecretName: text(
+    'The Secret with the hosts, port, URIs and CA for clients, and with the generated password if there is one.',
+    reference,
+  ),
+  binding: object('The connection Secret, for implementations of Service Binding.', {
+    name: required(text('The name of the Secret.', reference)),
+  }),
   reachableFrom: text(
-    'The sources that can connect, as determined by spec.access, spec.securityGroupIds and spec.aclName.',
+    'The sources that the NetworkPolicy admits, as determined by spec.access, spec.securityGroupIds and spec.aclName.',
     {
       maxLength: 1024,
     },
@@ -204,7 +210,7 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
   // With a key, the API server would store managed fields for each member, which doubles the size of the object.
   shards: present(list('The shards.', shard, 500)),
   acl: object('The applied ACL.', {
-    name: required(text('The name of the ACL.', word)),
+    name: required(text('The name of the ACL, also if spec.aclName is unset.', word)),
     appliedRevision: required(
       integer('The lowest revision of the users and parameters that any member has applied.', {
         minimum: 0,

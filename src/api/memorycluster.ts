@@ -33,6 +33,7 @@ import {
   quantity,
   required,
   set,
+  storedEmpty,
   text,
 } from './schema/schema.ts';
 import type { ValueOf } from './schema/schema.ts';
@@ -107,16 +108,14 @@ const memoryDbFields = {
     ),
     true,
   ),
-  aclName: defaulted(
+  // Version 0.3.0 reads a missing name as open-access, but rejects an empty one. A rollback therefore opens no cluster.
+  aclName: storedEmpty(
     text(
-      'The name of the ACL that lists the users of the cluster. The built-in ACL open-access gives every client full access without a password.',
-      {
-        minLength: 1,
-        maxLength: 40,
-        pattern: '^[a-z]([-a-z0-9]*[a-z0-9])?$',
-      },
+      'The ACL that lists the users of the cluster. Two ACLs are built in: generated-password has the user default, whose ' +
+        'password is in the connection Secret, and open-access gives every client full access without a password. If unset, ' +
+        'a new cluster gets generated-password, and an existing cluster keeps the ACL in status.acl.name.',
+      { maxLength: 40, pattern: '^([a-z]([-a-z0-9]*[a-z0-9])?)?$' },
     ),
-    'open-access',
   ),
   snapshotName: objectName(
     'The Snapshot in the same namespace to restore into a new cluster. Cannot be changed. Ignored if ' +
@@ -445,17 +444,17 @@ const accessFields = {
         ),
         120,
       ),
-      clientAuth: defaulted(
-        choice('Whether clients must present a certificate.', ['None', 'Optional', 'Required']),
-        'None',
+      clientAuth: choice(
+        'Whether clients must present a certificate. If unset, they need none. To end Required, set another value.',
+        ['None', 'Optional', 'Required'],
       ),
     }),
   ),
   access: present(
     object('Network access to the cluster, enforced by a NetworkPolicy.', {
       from: list(
-        'The peers that can connect; other connections time out. If unset, any source can connect, except that an ' +
-          'open-access cluster allows only its own namespace.',
+        'The peers that the NetworkPolicy admits. If unset, it admits the namespace of the cluster, or any source if the ' +
+          'cluster has its own ACL and every user must log in. Once set, the field can be changed but not removed.',
         networkPeer,
         50,
       ),

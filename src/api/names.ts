@@ -127,6 +127,8 @@ export const COMMANDS = [
   'rebuild',
   'apply-now',
   'rotate-ca',
+  'rotate-password',
+  'revoke-password',
   'unsafe-recover',
   'promote',
   'demote',
@@ -202,9 +204,14 @@ export function peerTlsSecretName(cluster: string, member: string): string {
   return `${cluster}-peer-tls-${member}`;
 }
 
-/** The Secret with the connection details for applications. It contains no password. */
-export function connectionSecretName(cluster: string): string {
-  return `${cluster}-connection`;
+/** The Secret with the connection details for applications, including the password of `user` if it is generated. */
+export function connectionSecretName(cluster: string, user = 'default'): string {
+  return user === 'default' ? `${cluster}-connection` : `${cluster}-connection-${user}`;
+}
+
+/** The Secret in which the operator keeps the passwords that it has generated for a cluster. */
+export function passwordsSecretName(cluster: string): string {
+  return `${cluster}-generated-passwords`;
 }
 
 export function caConfigMapName(cluster: string): string {

@@ -28,13 +28,14 @@ export const userSpec = object('The desired state of the user.', {
     object('How the user authenticates.', {
       type: required(
         choice(
-          'password: with one of the listed passwords. no-password: with the user name alone. iam: with a ServiceAccount token.',
+          'password: with one of the listed passwords, or with a generated one if none is listed. no-password: with the user name alone. iam: with a ServiceAccount token.',
           ['password', 'no-password', 'iam'],
         ),
       ),
       passwords: present(
         list(
-          'Secret keys with one password, or two during a rotation. A password must be 16 to 128 bytes long.',
+          'Secret keys with one password, or two during a rotation. A password must be 16 to 128 bytes long. If the list is ' +
+            'empty, each cluster generates a password and stores it in the Secret CLUSTER-connection-USER.',
           secretKey,
           2,
         ),
@@ -51,6 +52,10 @@ export const userSpec = object('The desired state of the user.', {
 });
 
 export type UserSpec = ValueOf<typeof userSpec>;
+
+export function generatesPassword({ authenticationMode: { type, passwords } }: UserSpec): boolean {
+  return type === 'password' && passwords.length === 0;
+}
 
 /** Returns the `sub` claims of the tokens that log in as the user; empty unless its type is `iam`. */
 export function tokenSubjects({
@@ -118,14 +123,10 @@ export const userRules: readonly Rule<UserSpec>[] = [
     id: 'U3',
     name: 'PasswordsMatchType',
     field: 'authenticationMode',
-    cel:
-      "(self.authenticationMode.type == 'password') == " +
-      '(self.authenticationMode.?passwords.orValue([]).size() > 0)',
-    message:
-      'authenticationMode.passwords is required for type password and not allowed for other types',
-    check: (self) =>
-      (self.authenticationMode.type === 'password') ===
-      self.authenticationMode.passwords.length > 0,
+    cel: "self.authenticationMode.type == 'password' || self.authenticationMode.?passwords.orValue([]).size() == 0",
+    message: 'authenticationMode.passwords requires type password',
+    check: ({ authenticationMode: { type, passwords } }) =>
+      type === 'password' || passwords.length === 0,
   }),
   rule({
     id: 'U4',

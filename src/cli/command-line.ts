@@ -15,6 +15,7 @@ import { local } from '#cli/commands/local.ts';
 import { backups, exportRdb } from '#cli/commands/local-backups/backups.ts';
 import { logs } from '#cli/commands/logs.ts';
 import { quickstart } from '#cli/commands/quickstart.ts';
+import { revokePassword, rotatePassword } from '#cli/commands/passwords.ts';
 import { rebuild } from '#cli/commands/rebuild.ts';
 import { recover } from '#cli/commands/recover.ts';
 import { report } from '#cli/commands/report.ts';
@@ -61,6 +62,8 @@ export const SUBCOMMANDS: ReadonlyMap<string, Subcommand> = new Map([
   ['rebuild', rebuild],
   ['apply-now', applyNow],
   ['rotate-ca', rotateCa],
+  ['rotate-password', rotatePassword],
+  ['revoke-password', revokePassword],
   ['token', token],
   ['completion', completion],
 ]);

@@ -94,7 +94,7 @@ function toCommandError({ code, message, cluster }: ManagementError): Error {
   const advice: Partial<Record<ManagementErrorCode, string>> = {
     'wrong-namespace': ': set --namespace',
     'acl-required':
-      '. Use --like CLUSTER to copy the spec of another cluster, or --acl NAME to set the ACL (open-access admits every client).',
+      '. Use --like CLUSTER to copy the spec of another cluster, or --acl NAME to set the ACL (generated-password on Kubernetes, or open-access to admit every client).',
   };
   const details = cluster === '' ? '' : `; for details, run ${programName()} status ${cluster}`;
   return new CommandError(`${message}${advice[code] ?? ''}${details}`, EXIT_CODES[code]);

@@ -22,7 +22,7 @@ import { ManifestError, type Manifests } from './manifest/manifest.ts';
 import { invalidValues, manifestProblems } from './manifest/problems.ts';
 import { type MemberInputs, resolveMemberInputs } from './manifest/member-inputs.ts';
 import { localTiering } from './manifest/tiering.ts';
-import { observeAcl } from './manifest/users.ts';
+import { observeAcl, withLocalAcl } from './manifest/users.ts';
 
 export interface ClusterDefinition extends MemberInputs {
   readonly name: string;
@@ -84,7 +84,7 @@ export function desiredOf(
   running: ClusterDefinition | null,
 ): Desired {
   const { metadata, status } = object;
-  const { spec: given, refusal: ofTiering } = localTiering(object);
+  const { spec: given, refusal: ofTiering } = localTiering(withLocalAcl(object));
   const acl = observeAcl(objects, given.aclName, kept);
   const users = desiredUsers(acl, kept);
   const refusals: Refusal[] = [];

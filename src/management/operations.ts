@@ -1,5 +1,5 @@
 /**
- * Requests a failover, restart, rebuild, CA rotation or immediate update by annotating the MemoryCluster with
+ * Requests a failover, restart, rebuild, rotation or immediate update by annotating the MemoryCluster with
  * `<argument>@<token>`. The token is a new string for each request. The operator runs each token once and reports the
  * result in `status.commands`.
  */

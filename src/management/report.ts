@@ -1,7 +1,7 @@
 /** Collects the objects, events, logs and metrics of a cluster for a support report, with secrets redacted. */
-import { connectionSecretName, CONTAINERS, LABELS } from '#api/names.ts';
+import { connectionSecretName, passwordsSecretName, CONTAINERS, LABELS } from '#api/names.ts';
 import type { KindName } from '#kube/kinds.ts';
-import type { KubeObject } from '#kube/object.ts';
+import { isRecord, type KubeObject } from '#kube/object.ts';
 import type { ClusterView } from '#management/model/cluster.ts';
 import { concerns } from '#management/model/events.ts';
 import { Redactor } from '#management/model/redact.ts';
@@ -107,12 +107,18 @@ export function redactorFor(secrets: readonly KubeObject[], cluster: string): Re
   return new Redactor(secrets.flatMap((secret) => valuesOf(secret, cluster)));
 }
 
-/** Returns the values of a Secret to redact. Connection details and certificates are public, so they are excluded. */
-function valuesOf(secret: KubeObject, cluster: string): string[] {
-  if (secret.metadata.name === connectionSecretName(cluster)) return [];
-  const data = secret['data'];
-  return Object.entries(typeof data === 'object' && data !== null ? data : {}).flatMap(
-    ([key, value]) =>
-      key.endsWith('.crt') ? [] : [Buffer.from(String(value), 'base64').toString('utf8')],
+/** Returns the values of a Secret to redact. Addresses and certificates are public, so they are excluded. */
+function valuesOf({ metadata, data }: KubeObject, cluster: string): string[] {
+  const values = Object.entries(isRecord(data) ? data : {}).map(
+    ([key, value]) => [key, Buffer.from(String(value), 'base64').toString('utf8')] as const,
   );
+  const isOurs =
+    metadata.labels?.[LABELS.cluster] !== undefined ||
+    metadata.name === connectionSecretName(cluster);
+  const isConnection = isOurs && values.some(([key]) => key === 'uri');
+  return values.flatMap(([key, text]) => {
+    // The Secret with the generated passwords has several in one value.
+    if (metadata.name === passwordsSecretName(cluster)) return text.match(/[0-9a-f]{32,}/g) ?? [];
+    return key.endsWith('.crt') || (isConnection && key !== 'password') ? [] : [text];
+  });
 }

@@ -2,6 +2,7 @@
  * Plans a new cluster that starts from a Snapshot or a log archive. The ACL is copied from a cluster or named
  * explicitly; it never defaults to open access.
  */
+import { aclNameOf } from '#api/acl.ts';
 import { API_VERSION } from '#api/kinds.ts';
 import { LABELS } from '#api/names.ts';
 import type { TargetFields } from '#api/point-in-time.ts';
@@ -52,7 +53,7 @@ export interface RestorePlan {
 /** Validates the request and builds the MemoryCluster. It writes nothing. */
 export async function planRestore(kube: Objects, request: RestoreRequest): Promise<RestorePlan> {
   const { source, name, expiry, like: _, ...overrides } = request;
-  // The operator would treat an empty name as the open default.
+  // Local mode would treat an empty name as open access.
   if (request.aclName === '')
     throw new ManagementError('invalid-argument', 'the ACL name must not be empty');
   const clusters = await listClusters(kube, kube.namespace);
@@ -135,7 +136,10 @@ async function baseSpec(
     const replaced = numShards === undefined ? [] : ['autoscaling'];
     const { spec, leftOut } = inheritance(model['spec'], replaced);
     const without = leftOut.length === 0 ? '' : `, without ${leftOut.join(', ')}`;
-    return { spec, note: `the spec of ${model.metadata.name}${without}` };
+    return {
+      spec: { ...spec, aclName: aclNameOf(model) },
+      note: `the spec of ${model.metadata.name}${without}`,
+    };
   }
   if (aclName === undefined) {
     const hasSuccessor = clusters.some(({ metadata }) => metadata.name === origin);

@@ -1,5 +1,5 @@
 // The script that `helm test` runs inside Kubernetes. It creates a temporary MemoryCluster, unless an existing one is
-// named, and runs SET and GET over TLS. It follows redirects and retries until the timeout. It needs only Node.
+// named, logs in over TLS, and runs SET and GET. It follows redirects and retries until the timeout. It needs only Node.
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
@@ -23,18 +23,25 @@ async function kubernetes(method, path, { body, also } = {}) {
   throw new Error(`${method} ${path}: ${answer.message}`);
 }
 
-/** Sends one command over a new connection, and resolves to the first reply as text. */
-function ask(ca, host, port, words) {
+function encode(words) {
+  const parts = words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`);
+  return `*${words.length}\r\n${parts.join('')}`;
+}
+
+/** Logs in over a new connection and sends one command. Resolves to its reply as text, or to the error of the login. */
+function ask({ ca, login }, host, port, words) {
   return new Promise((resolve, reject) => {
     const socket = connect({ host, port, ca, servername: host });
     let received = '';
+    let isLoggedIn = login === null;
     socket.setTimeout(5000, () => socket.destroy(new Error(`${host} did not answer in 5 s`)));
-    socket.once('secureConnect', () => {
-      const parts = words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`);
-      socket.write(`*${words.length}\r\n${parts.join('')}`);
-    });
+    socket.once('secureConnect', () => socket.write(encode(login ?? words)));
     socket.on('data', (chunk) => {
       received += chunk;
+      if (!isLoggedIn && received === '+OK\r\n') {
+        [isLoggedIn, received] = [true, ''];
+        socket.write(encode(words));
+      }
       const end = received.indexOf('\r\n');
       if (end === -1) return;
       const line = received.slice(0, end);
@@ -49,10 +56,10 @@ function ask(ca, host, port, words) {
 }
 
 /** Like {@link ask}, but follows redirects to the member that serves the key. */
-async function askOwner(ca, words) {
+async function askOwner(client, words) {
   let at = { host, port };
   for (let hop = 0; hop < 5; hop++) {
-    const reply = await ask(ca, at.host, at.port, words);
+    const reply = await ask(client, at.host, at.port, words);
     const moved = /^-MOVED \d+ (.*):(\d+)$/.exec(reply);
     if (moved === null) {
       if (reply.startsWith('-')) throw new Error(reply.slice(1));
@@ -64,13 +71,15 @@ async function askOwner(ca, words) {
 }
 
 async function setAndGet() {
-  const configMap = `/api/v1/namespaces/${NAMESPACE}/configmaps/${CLUSTER}-ca`;
-  const { data } = await kubernetes('GET', configMap);
+  const secret = `/api/v1/namespaces/${NAMESPACE}/secrets/${CLUSTER}-connection`;
+  const { data } = await kubernetes('GET', secret);
+  const login = 'password' in data ? ['AUTH', atob(data.username), atob(data.password)] : null;
+  const client = { ca: atob(data['ca.crt']), login };
   const key = 'holdfast-smoke';
   const value = `written ${new Date().toISOString()}`;
-  const set = await askOwner(data['ca.crt'], ['SET', key, value]);
+  const set = await askOwner(client, ['SET', key, value]);
   if (set !== '+OK') throw new Error(`SET answered ${set}`);
-  const got = await askOwner(data['ca.crt'], ['GET', key]);
+  const got = await askOwner(client, ['GET', key]);
   if (got !== value) throw new Error(`GET answered ${got} instead of ${value}`);
   return `SET and GET of ${key} at ${host}:${port}: ${got}`;
 }

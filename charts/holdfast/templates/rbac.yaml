@@ -117,6 +117,7 @@ metadata:
   labels:
     {{- include "holdfast.labels" . | nindent 4 }}
     rbac.authorization.k8s.io/aggregate-to-view: "true"
+    servicebinding.io/controller: "true"
 rules:
 - apiGroups: [holdfast.dev]
   resources: [memoryclusters, users, acls, snapshots, parametergroups, subnetgroups]

@@ -9,7 +9,7 @@ export const USER_CONDITIONS = {
       Invalid: INVALID,
       AccessStringInvalid: [
         'The access string has an invalid rule.',
-        'Correct the rule named in the message.',
+        'Correct the rule named in the message. Until then, the user keeps its last valid permissions, unless the string contains `off`.',
       ],
     },
   },
@@ -20,7 +20,7 @@ export const USER_CONDITIONS = {
       NotAccepted: ['The user is not valid.', 'Fix the error in the `Accepted` condition.'],
       SecretNotFound: [
         'A password Secret does not exist.',
-        'Create the Secret. Until then, the last applied version of the user stays in effect.',
+        'Create the Secret. Until then, the password that it last held stays valid, and other changes of the user apply.',
       ],
       SecretKeyMissing: [
         'A password Secret does not contain the specified key.',
@@ -54,7 +54,7 @@ export const ACL_CONDITIONS = {
         'Create the User, or remove its name from the ACL.',
       ],
       UserNotReady: [
-        'A user in the ACL is not ready. Its last applied version stays in effect.',
+        'A user in the ACL is not ready. The valid parts of its spec apply.',
         'Check the conditions of that User.',
       ],
       NotAccepted: ['The ACL is not valid.', 'Fix the error in the `Accepted` condition.'],

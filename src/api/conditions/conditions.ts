@@ -281,7 +281,7 @@ export const CLUSTER_CONDITIONS = {
         'Create the ACL, or set `aclName` to an existing one.',
       ],
       ACLNotReady: [
-        'Some users in the ACL are not ready. Their last applied versions stay in effect.',
+        'Some users in the ACL are not ready. The valid parts of their specs apply.',
         'Run `kubectl holdfast users`, or check the conditions of the Users named in the message.',
       ],
       UserRefused: [

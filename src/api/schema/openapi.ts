@@ -169,7 +169,7 @@ function defaultOf(node: Node): Json | undefined {
   const { fallback } = node;
   return typeof fallback === 'number' || typeof fallback === 'boolean'
     ? fallback
-    : typeof fallback === 'string' && fallback !== ''
+    : typeof fallback === 'string' && (fallback !== '' || node.isStored === true)
       ? fallback
       : undefined;
 }

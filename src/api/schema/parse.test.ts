@@ -77,7 +77,7 @@ test('a minimal cluster gets every documented default', () => {
   expect(cluster({ numShards: 1 }).spec).toMatchInlineSnapshot(`
     {
       "access": {},
-      "aclName": "open-access",
+      "aclName": "",
       "asyncLossBoundMs": 1000,
       "autoMinorVersionUpgrade": true,
       "backupCopies": {
@@ -147,7 +147,6 @@ test('a minimal cluster gets every documented default', () => {
       "suspend": false,
       "tls": {
         "caOverlapSeconds": 120,
-        "clientAuth": "None",
         "extraNames": [],
         "secretName": "",
       },
@@ -259,7 +258,7 @@ test('a parameter may be an unquoted integer, unless a double cannot hold it', (
 });
 
 test.each<[string, object]>([
-  ['no ACL', { external: { type: 'NodePort' } }],
+  ['open access', { external: { type: 'NodePort' }, aclName: 'open-access' }],
   [
     'an invalid host template',
     { aclName: 'apps', external: { type: 'NodePort', hostTemplate: '{{ .Pod }}' } },

@@ -64,7 +64,8 @@ const ruleBroken: readonly RuleSample[] = [
   named('a name of 41 characters', 'MemoryCluster', 'a'.repeat(41), 'N1 Name'),
   named('a name with two hyphens', 'MemoryCluster', 'a--b', 'N1 Name'),
   named('a name that begins with a digit', 'MemoryCluster', '1a', 'N1 Name'),
-  named('the built-in ACL', 'ACL', 'open-access', 'A2 NotOpenAccess'),
+  named('the built-in ACL', 'ACL', 'open-access', 'A2 NotBuiltIn'),
+  named('the ACL of generated passwords', 'ACL', 'generated-password', 'A2 NotBuiltIn'),
   named('a long name of an ACL', 'ACL', 'a'.repeat(41), 'A1 Name'),
   cluster(
     'more than 500 data members',
@@ -74,12 +75,6 @@ const ruleBroken: readonly RuleSample[] = [
   ),
   cluster('the metrics port', { port: 9121 }, 'S2 PortReserved', 'spec.port'),
   cluster('the heartbeat port', { port: 16380 }, 'S2 PortReserved', 'spec.port'),
-  cluster(
-    'plaintext with passwords',
-    { tlsEnabled: false, aclName: 'my-acl' },
-    'S4 PlainNeedsOpenAccess',
-    'spec.aclName',
-  ),
   cluster(
     'a cpu limit without a memory limit',
     { resources: { limits: { cpu: '1' } } },
@@ -243,8 +238,8 @@ const ruleBroken: readonly RuleSample[] = [
     'spec.clusterMode',
   ),
   cluster(
-    'external without an ACL',
-    { external: NODE_PORT },
+    'external with open access',
+    { external: NODE_PORT, aclName: 'open-access' },
     'S19 ExternalNeedsAuthentication',
     'spec.external',
   ),
@@ -255,18 +250,40 @@ const ruleBroken: readonly RuleSample[] = [
     'spec.external',
   ),
   changed(
-    'external added without an ACL',
-    {},
-    { external: NODE_PORT },
+    'external added with open access',
+    { aclName: 'open-access' },
+    { external: NODE_PORT, aclName: 'open-access' },
     'S19 ExternalNeedsAuthentication',
     'spec.external',
   ),
   changed(
-    'the ACL of an exposed cluster removed',
+    'an exposed cluster opened',
     exposed(NODE_PORT),
-    { external: NODE_PORT },
+    { external: NODE_PORT, aclName: 'open-access' },
     'S19 ExternalNeedsAuthentication',
     'spec.external',
+  ),
+  changed('access.from omitted', { access: { from: [] } }, {}, 'S40 PeersStay', 'spec.access.from'),
+  changed(
+    'security groups omitted',
+    { securityGroupIds: ['web'] },
+    {},
+    'S40 PeersStay',
+    'spec.access.from',
+  ),
+  changed(
+    'source ranges omitted',
+    exposed({ type: 'LoadBalancer', loadBalancerSourceRanges: ['203.0.113.0/24'] }),
+    exposed({ type: 'LoadBalancer' }),
+    'S40 SourceRangesStay',
+    'spec.external.loadBalancerSourceRanges',
+  ),
+  changed(
+    'required client certificates omitted',
+    { tls: { clientAuth: 'Required' } },
+    {},
+    'S40 ClientAuthStays',
+    'spec.tls.clientAuth',
   ),
   ...['{pod}.example.com', 'DB.example.com', 'db..com', 'db-.com', 'db.example.com:6379'].map(
     (hostTemplate) =>
@@ -325,13 +342,6 @@ const ruleBroken: readonly RuleSample[] = [
         field: 'spec.accessString',
       }),
     ),
-  {
-    title: 'type password without passwords',
-    kind: 'User',
-    spec: { accessString: 'on', authenticationMode: { type: 'password', passwords: [] } },
-    refusedBy: 'U3 PasswordsMatchType',
-    field: 'spec.authenticationMode',
-  },
   {
     title: 'type no-password with a password',
     kind: 'User',

@@ -65,6 +65,8 @@ export interface Node<T = unknown, P extends Presence = Presence> {
   readonly presence: P;
   /** Set exactly when `presence` is 'defaulted'. */
   readonly fallback?: unknown;
+  /** The CRD has the default although it is empty. */
+  readonly isStored?: true;
   /** Never set; holds the type. */
   readonly phantom?: T;
 }
@@ -182,6 +184,11 @@ export function defaulted<T extends string | number | boolean>(
   fallback: NoInfer<T>,
 ): Node<T, 'defaulted'> {
   return { ...node, presence: 'defaulted', fallback };
+}
+
+/** Makes the field default to '', which the API server stores. Other empty defaults exist only in parsed values. */
+export function storedEmpty(node: Node<string>): Node<string, 'defaulted'> {
+  return { ...defaulted(node, ''), isStored: true };
 }
 
 /** Makes a list, map or object default to empty. The defaults of an object's fields apply. */

@@ -72,9 +72,9 @@ export const VALID_SAMPLES: readonly RuleSample[] = [
     refusedBy: null,
   },
   {
-    title: 'plaintext with open-access',
+    title: 'plaintext with users',
     kind: 'MemoryCluster',
-    spec: { tlsEnabled: false },
+    spec: { tlsEnabled: false, aclName: 'apps' },
     refusedBy: null,
   },
   {

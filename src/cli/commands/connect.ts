@@ -4,6 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
+import { aclNameOf } from '#api/acl.ts';
 import { CONTAINERS, LABELS, PATHS } from '#api/names.ts';
 import { type Login, redisCliArguments } from '#cli/format/redis-cli-arguments.ts';
 import { KUBE_OPTIONS, withKube } from '#cli/kube.ts';
@@ -19,7 +20,7 @@ import { fieldAt, type KubeObject, numberAt, stringAt } from '#kube/object.ts';
 import { admittedUsers, storedPassword } from '#management/data/credentials.ts';
 import { findCluster, type Kube } from '#management/kube.ts';
 import { listMemberPods, mayRespond } from '#management/members.ts';
-import { aclNameOf, isOpenAccess } from '#management/model/access.ts';
+import { isOpenAccess } from '#management/model/access.ts';
 import { podView } from '#management/model/pods.ts';
 
 export const connect: Subcommand = {
@@ -106,7 +107,7 @@ async function servingPod(kube: Kube, cluster: string): Promise<string> {
 
 /** Chooses a user from the cluster's ACL and reads its password. */
 export async function loginOf(
-  { client, namespace }: Kube,
+  { client }: Kube,
   cluster: KubeObject,
   asked: ParsedFlags[string],
 ): Promise<Login> {
@@ -120,7 +121,7 @@ export async function loginOf(
     }
     [user] = admitted;
   }
-  const stored = await storedPassword(client, namespace, user);
+  const stored = await storedPassword(client, cluster, user);
   if (typeof stored === 'string') return { user, password: null, asks: stored !== 'none' };
   const password = Buffer.from(stored).toString('utf8');
   // The password is passed as one line, so redis-cli prompts for one that contains a line feed.

@@ -44,7 +44,7 @@ export const restore: Subcommand = {
     acl: {
       type: 'string',
       value: 'NAME',
-      help: 'The ACL of the new cluster. `open-access` admits every client.',
+      help: 'The ACL of the new cluster. `generated-password` generates a password on Kubernetes, and `open-access` admits every client.',
       fallback: 'from the copied spec',
     },
     shards: {

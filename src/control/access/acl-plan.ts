@@ -94,7 +94,7 @@ function evaluateUsers(names: readonly string[], users: ReadonlyMap<string, Name
   for (const name of names) {
     const user = users.get(name);
     if (typeof user === 'object') {
-      const message = `User ${name} is not ready: ${user.reason}; its last applied settings remain in effect`;
+      const message = `User ${name} is not ready: ${user.reason}; the valid parts of its spec apply`;
       return { type: 'Ready', status: 'False', reason: 'UserNotReady', message };
     }
   }

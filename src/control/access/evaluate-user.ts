@@ -2,17 +2,19 @@
  * Validates a User and converts it to the setting that members apply. The result is used for the User's status and for
  * the settings of every cluster that has the user. Pure.
  */
-import type { UserSetting } from '#protocol/admin/wire.ts';
 import type { USER_CONDITIONS } from '#api/conditions/access.ts';
 import type { ConditionIntent } from '#api/conditions/conditions.ts';
 import type { User } from '#api/kinds.ts';
+import type { ObjectMeta } from '#api/object.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import type { Parsed } from '#api/schema/parse.ts';
-import { tokenSubjects } from '#api/user.ts';
+import { generatesPassword, tokenSubjects } from '#api/user.ts';
 import { describeAccess, isAccessError, parseAccessString } from '#protocol/acl/access-string.ts';
 import { REDIS_CATALOG } from '#protocol/acl/redis-commands.ts';
 import { sha256 } from '#protocol/acl/sha256.ts';
 import { passwordProblem, passwordWarning } from '#control/resources/password.ts';
+import type { AdmittedUser } from '#control/topology/settings.ts';
+import { GENERATED, type RequestedUser } from './requested-user.ts';
 
 /** The result of reading one password reference. */
 export type Password =
@@ -44,8 +46,8 @@ export function readPassword(
 export type UserIntent = ConditionIntent<typeof USER_CONDITIONS>;
 
 export interface UserEvaluation {
-  /** null if the user cannot be applied. */
-  readonly setting: UserSetting | null;
+  /** null if the object is invalid. */
+  readonly setting: RequestedUser | null;
   readonly accepted: UserIntent;
   readonly ready: UserIntent;
   /** The normalized access string; '' if it is invalid. */
@@ -56,40 +58,60 @@ export interface UserEvaluation {
 
 /** Evaluates `user` with the passwords from its Secrets, which are in the order of its spec. */
 export function evaluateUser(user: Parsed<User>, passwords: readonly Password[]): UserEvaluation {
-  if (!user.ok) return refused('Invalid', describeErrors(user.errors));
+  if (!user.ok) return refused('Invalid', describeErrors(user.errors), null);
   const { metadata, spec } = user.value;
-  const rules = parseAccessString(spec.accessString, REDIS_CATALOG);
-  if (isAccessError(rules)) return refused('AccessStringInvalid', rules.message);
-  const on = rules.on ?? false;
-  const access = describeAccess(rules.selectors);
-  const digests = passwords.flatMap((password) =>
-    password.state === 'ok' ? [password.sha256] : [],
-  );
-  const accepted: UserIntent = {
-    type: 'Accepted',
-    status: 'True',
-    reason: 'Accepted',
-    message: 'the user is valid',
-  };
-  const common = {
-    accepted,
-    accessString: `${on ? 'on' : 'off'} ${access}`,
-    passwordCount: digests.length,
-    minimumEngineVersion: needsSelectors(spec.accessString) ? '7.0' : '6.2',
-  };
-  const broken = passwords.find((password) => password.state !== 'ok');
-  if (broken !== undefined) {
-    const { state: reason, message } = broken;
-    return { ...common, setting: null, ready: { type: 'Ready', status: 'False', reason, message } };
+  const login = { name: metadata.name, ...loginOf(user.value, passwords) };
+  const { accessString } = spec;
+  const rules = parseAccessString(accessString, REDIS_CATALOG);
+  if (isAccessError(rules)) {
+    const on = !accessString.toLowerCase().split(' ').includes('off');
+    const setting = { ...login, on, accessString, hasInvalidRules: true } as const;
+    return refused('AccessStringInvalid', rules.message, setting);
   }
-  const setting: UserSetting = {
-    name: metadata.name,
-    on,
-    passwordSha256: digests,
-    noPassword: spec.authenticationMode.type === 'no-password',
-    accessString: spec.accessString,
-    ...(spec.authenticationMode.type === 'iam' ? { tokenSubjects: tokenSubjects(user.value) } : {}),
+  const on = rules.on ?? false;
+  return {
+    setting: { ...login, on, accessString },
+    accepted: {
+      type: 'Accepted',
+      status: 'True',
+      reason: 'Accepted',
+      message: 'the user is valid',
+    },
+    ready: readiness(on, passwords),
+    accessString: `${on ? 'on' : 'off'} ${describeAccess(rules.selectors)}`,
+    passwordCount: generatesPassword(spec) ? 1 : login.passwordSha256.length,
+    minimumEngineVersion: needsSelectors(accessString) ? '7.0' : '6.2',
   };
+}
+
+/** A password that was replaced by an invalid one is revoked, so only absent ones count as missing. */
+function loginOf(
+  user: User,
+  passwords: readonly Password[],
+): Omit<RequestedUser, 'name' | 'on' | 'accessString'> {
+  const { type, passwords: references } = user.spec.authenticationMode;
+  const read = references.map(({ name, key }, at) => ({
+    ...passwords[at],
+    source: `${name}/${key}`,
+  }));
+  const valid = read.filter((one) => one.state === 'ok');
+  const missing = read.filter(({ state }) => state !== 'ok' && state !== 'PasswordLength');
+  const missingSources = generatesPassword(user.spec)
+    ? [GENERATED]
+    : missing.map(({ source }) => source);
+  return {
+    passwordSha256: valid.map((one) => one.sha256),
+    passwordSources: valid.map(({ source }) => source),
+    noPassword: type === 'no-password',
+    ...(type === 'iam' && { tokenSubjects: tokenSubjects(user) }),
+    ...(missingSources.length > 0 && { missingSources }),
+  };
+}
+
+function readiness(on: boolean, passwords: readonly Password[]): UserIntent {
+  const broken = passwords.find((password) => password.state !== 'ok');
+  if (broken !== undefined)
+    return { type: 'Ready', status: 'False', reason: broken.state, message: broken.message };
   const ready = on
     ? 'ready for use by ACLs'
     : 'ready, but disabled: the access string does not contain "on"';
@@ -97,11 +119,14 @@ export function evaluateUser(user: Parsed<User>, passwords: readonly Password[])
     password.state === 'ok' && password.oddity !== undefined ? [password.oddity] : [],
   );
   const message = [ready, ...oddities].join('; ');
-  return {
-    ...common,
-    setting,
-    ready: { type: 'Ready', status: 'True', reason: 'Active', message },
-  };
+  return { type: 'Ready', status: 'True', reason: 'Active', message };
+}
+
+export function admittedUser(
+  { name, uid = '' }: Pick<ObjectMeta, 'name' | 'uid'>,
+  { setting, ready }: UserEvaluation,
+): AdmittedUser {
+  return { name, uid, setting, ...(ready.status !== 'True' && { hasFault: true }) };
 }
 
 /** Selectors and key permissions were added in Redis 7.0. */
@@ -109,9 +134,13 @@ function needsSelectors(accessString: string): boolean {
   return /[(%]/.test(accessString);
 }
 
-function refused(reason: 'Invalid' | 'AccessStringInvalid', message: string): UserEvaluation {
+function refused(
+  reason: 'Invalid' | 'AccessStringInvalid',
+  message: string,
+  setting: RequestedUser | null,
+): UserEvaluation {
   return {
-    setting: null,
+    setting,
     accepted: { type: 'Accepted', status: 'False', reason, message },
     ready: { type: 'Ready', status: 'False', reason: 'NotAccepted', message },
     accessString: '',

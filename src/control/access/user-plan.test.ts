@@ -31,6 +31,7 @@ test("a user's setting contains only the digests of its passwords", () => {
     name: 'app-user',
     on: true,
     passwordSha256: ['aa', 'bb'],
+    passwordSources: ['s/password', 's/password'],
     noPassword: false,
     accessString: 'on ~* +@all',
   });
@@ -51,7 +52,7 @@ test('a rule may name any Redis command, and an unknown command is reported with
     ready: { status: 'True' },
   });
   const { setting, accepted } = evaluateUser(user('on ~* +@all -cf.add'), [OK]);
-  expect(setting).toBeNull();
+  expect(setting?.hasInvalidRules).toBe(true);
   expect(accepted.message).toContain("modifier '-cf.add': Unknown command");
 });
 
@@ -87,7 +88,6 @@ test.each([
 ])(
   '%s: the user is failed, with the reason in condition %s and in an Event',
   (reason, type, evaluation) => {
-    expect(evaluation.setting).toBeNull();
     const { status, events } = planUser(
       {
         generation: 3,

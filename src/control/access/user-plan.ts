@@ -30,7 +30,7 @@ export function planUser(observed: ObservedUser, now: string): UserPlan {
   const { evaluation, generation, refusals, confirmed = [] } = observed;
   const { accepted } = evaluation;
   const ready: UserIntent =
-    evaluation.setting === null || refusals.length === 0
+    evaluation.ready.status !== 'True' || refusals.length === 0
       ? evaluation.ready
       : {
           type: 'Ready',

@@ -150,7 +150,7 @@ export function nodeOptions(context: ClusterContext, choices: MemberChoices): Pa
     maxmemory: maxmemoryBytes,
     ...(maxResidentBytes === 0 ? {} : { maxResidentBytes, tierDir: PATHS.tier }),
     ...(spec.tlsEnabled
-      ? { clientTlsDir: PATHS.clientTls, clientAuth: CLIENT_AUTH[spec.tls.clientAuth] }
+      ? { clientTlsDir: PATHS.clientTls, clientAuth: CLIENT_AUTH[spec.tls.clientAuth ?? 'None'] }
       : {}),
     ...(spec.reads === 'lease' ? {} : { reads: spec.reads }),
     ...(spec.maxConnections === undefined ? {} : { maxConnections: spec.maxConnections }),

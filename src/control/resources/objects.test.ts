@@ -259,7 +259,7 @@ test('the network policy matches the snapshot', () => {
       "kind": "NetworkPolicy",
       "metadata": {
         "annotations": {
-          "kubernetes.io/description": "Clients connect from namespace app only: connections from elsewhere time out, unless access.from admits them.",
+          "kubernetes.io/description": "Admits clients from namespace app, if the network plugin enforces NetworkPolicies; otherwise anywhere.",
         },
         "labels": {
           "app.kubernetes.io/instance": "shop",
@@ -393,9 +393,9 @@ test('the network policy matches the snapshot', () => {
   `);
 });
 
-test('the policy admits the namespace with open-access, any client with an ACL, or the listed peers', () => {
-  const client = (spec: object, operatorNamespace = 'x'): unknown => {
-    const policy = networkPolicy({ ...context(spec), operatorNamespace });
+test('the policy admits the namespace, any source or the listed peers', () => {
+  const client = (spec: object, admitsAnySource = false): unknown => {
+    const policy = networkPolicy(context(spec), { admitsAnySource });
     const { ingress } = policy['spec'] as {
       ingress: { ports: { port: number }[]; from?: unknown }[];
     };
@@ -403,8 +403,8 @@ test('the policy admits the namespace with open-access, any client with an ACL, 
     return rule === undefined ? 'none' : (rule.from ?? 'anyone');
   };
   expect(client({})).toEqual([{ podSelector: {} }]);
-  expect(client({ aclName: 'mine' })).toBe('anyone');
-  expect(client({ access: { from: [] } })).toBe('none');
+  expect(client({}, true)).toBe('anyone');
+  expect(client({ access: { from: [] } }, true)).toBe('none');
   const from = [
     { namespaceSelector: {} },
     { podSelector: { matchLabels: { app: 'web' } }, ipBlock: null },
@@ -417,15 +417,14 @@ test('the policy admits the namespace with open-access, any client with an ACL, 
   ]);
 });
 
-test('the description of allowed clients explains what happens to others and how to admit them', () => {
-  const described = (spec: object): string => reachableFrom(context(spec));
-  expect(described({})).toBe(
-    'namespace app only: connections from elsewhere time out, unless access.from admits them',
-  );
-  expect(described({ aclName: 'mine' })).toBe('anywhere');
-  expect(described({ access: { from: [] } })).toBe('nowhere: access.from is empty');
+test('the description of allowed clients does not claim that the policy is enforced', () => {
+  const described = (spec: object): string => reachableFrom(context(spec), false);
+  const condition = 'if the network plugin enforces NetworkPolicies; otherwise anywhere';
+  expect(described({})).toBe(`namespace app, ${condition}`);
+  expect(reachableFrom(context(), true)).toBe('anywhere');
+  expect(described({ access: { from: [] } })).toBe(`nowhere (access.from: no peers), ${condition}`);
   expect(described({ access: { from: [{ namespaceSelector: {} }] } })).toBe(
-    'the peers in access.from only: connections from elsewhere time out',
+    `the peers in access.from, ${condition}`,
   );
 });
 
@@ -442,7 +441,9 @@ test('a ServiceAccount without a token is created unless the user supplies one',
   expect(serviceAccount(context({ serviceAccountName: 'mine' }))).toBe(undefined);
 });
 
-test('Secrets hold certificates and connection details, but no password', () => {
+const ANONYMOUS = { ca: '', login: null, external: undefined };
+
+test('Secrets hold certificates and connection details', () => {
   const pair = { certificate: 'CERT', key: 'KEY' };
   const identity = { ...pair, ca: 'CA' };
   const member = { name: 'shop-0001-001', shard: '0001', kind: 'data', ordinal: 1 } as const;
@@ -450,8 +451,8 @@ test('Secrets hold certificates and connection details, but no password', () => 
     caSecret(context(), 'peer', pair),
     servingSecret(context(), { ...identity, isCopy: false, otherCa: '', since: '' }),
     peerTlsSecret(context(), member, identity),
-    connectionSecret(context(), 'CA'),
-    connectionSecret(context({ numShards: 2, tlsEnabled: false }), ''),
+    connectionSecret(context(), { ...ANONYMOUS, ca: 'CA' }),
+    connectionSecret(context({ numShards: 2, tlsEnabled: false }), ANONYMOUS),
   ];
   const shown = secrets.map(({ metadata, data }) => [metadata.name, decoded(data)]);
   expect(shown).toEqual([
@@ -463,6 +464,9 @@ test('Secrets hold certificates and connection details, but no password', () => 
       {
         host: 'shop.app.svc.cluster.local',
         port: '6379',
+        type: 'redis',
+        provider: 'holdfast',
+        ssl: 'true',
         uri: 'rediss://shop.app.svc.cluster.local:6379',
         primaryHost: 'shop-primary.app.svc.cluster.local',
         primaryUri: 'rediss://shop-primary.app.svc.cluster.local:6379',
@@ -474,6 +478,9 @@ test('Secrets hold certificates and connection details, but no password', () => 
       {
         host: 'shop.app.svc.cluster.local',
         port: '6379',
+        type: 'redis',
+        provider: 'holdfast',
+        ssl: 'false',
         uri: 'redis://shop.app.svc.cluster.local:6379',
       },
     ],
@@ -497,7 +504,7 @@ test('every object is owned by the cluster', () => {
     networkPolicy(context()),
     caConfigMap(context(), ''),
     identityConfigMap(context(), '0001', {}),
-    connectionSecret(context(), ''),
+    connectionSecret(context(), ANONYMOUS),
   ];
   for (const { metadata } of owned) {
     expect(metadata).toMatchObject({

@@ -1,5 +1,4 @@
 /** Builds a cluster's disruption budgets, network policy and ServiceAccount. */
-import { OPEN_ACCESS } from '#api/acl.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import {
   ADMIN_PORT,
@@ -40,24 +39,29 @@ export const DNS_EGRESS = {
   ports: [53, 5353].flatMap((port) => ['UDP', 'TCP'].map((protocol) => ({ port, protocol }))),
 };
 
+export interface PolicyInputs {
+  /** Another policy restricts the egress of the members. */
+  readonly isEgressRestricted?: boolean;
+  /** Clients outside Kubernetes may connect. Their port admits any source, because load balancers replace addresses. */
+  readonly isExposed?: boolean;
+  /** Without `access.from`, clients may connect from anywhere instead of only from the cluster's namespace. */
+  readonly admitsAnySource?: boolean;
+}
+
 /**
  * Builds the members' policy. Metrics are open to all, because Prometheus may run anywhere.
  *
  * Egress rules deny all traffic that no policy allows, such as that of a sidecar. By default, they are therefore added
  * only if another policy has that effect already.
- * @param isEgressRestricted true if another policy restricts the egress of the members
- * @param isExposed true if clients outside Kubernetes may connect. Their port admits any source, because nodes and load
- * balancers replace source addresses.
  */
 export function networkPolicy(
   context: ClusterContext,
-  isEgressRestricted = false,
-  isExposed = false,
+  { isEgressRestricted = false, isExposed = false, admitsAnySource = false }: PolicyInputs = {},
 ): Manifest {
   const { egressRules = 'Auto', from = [] } = context.spec.access;
   const hasEgress = egressRules === 'Auto' ? isEgressRestricted : egressRules === 'Always';
   const members = { podSelector: { matchLabels: clusterSelector(context.name) } };
-  const clients = clientPeers(context.spec);
+  const clients = clientPeers(context.spec, admitsAnySource);
   const clientPorts = [context.spec.port, ...(hasSentinel(context.spec) ? [SENTINEL_PORT] : [])];
   const ingress = [
     ...(clients === 'none' ? [] : clientPorts.map((port) => allow(port, clients))),
@@ -78,7 +82,7 @@ export function networkPolicy(
     kind: 'NetworkPolicy',
     metadata: ownedMetadata(context, context.name, {
       annotations: {
-        'kubernetes.io/description': `Clients connect from ${reachableFrom(context)}.`,
+        'kubernetes.io/description': `Admits clients from ${reachableFrom(context, admitsAnySource)}.`,
       },
     }),
     spec: {
@@ -91,8 +95,11 @@ export function networkPolicy(
 }
 
 /** An empty list of peers allows all sources, as in the Kubernetes API, so denying all needs its own value. */
-function clientPeers({ access, aclName }: MemoryClusterSpec): readonly object[] | 'none' {
-  if (access.from === undefined) return aclName === OPEN_ACCESS ? [{ podSelector: {} }] : [];
+function clientPeers(
+  { access }: MemoryClusterSpec,
+  admitsAnySource: boolean,
+): readonly object[] | 'none' {
+  if (access.from === undefined) return admitsAnySource ? [] : [{ podSelector: {} }];
   if (access.from.length === 0) return 'none';
   return access.from.map((peer) =>
     Object.fromEntries(
@@ -101,19 +108,18 @@ function clientPeers({ access, aclName }: MemoryClusterSpec): readonly object[] 
   );
 }
 
-/** Describes where clients can connect from. A network policy drops other connections silently, so they time out. */
-export function reachableFrom({ spec, namespace }: ClusterContext): string {
-  const clients = clientPeers(spec);
-  const hasGroups = spec.securityGroupIds.length > 0;
-  if (clients === 'none')
-    return hasGroups
-      ? 'nowhere: securityGroupIds selects no peers'
-      : 'nowhere: access.from is empty';
+/** Describes the clients that the policy admits. The operator cannot detect whether the policy is enforced. */
+export function reachableFrom(
+  { spec, namespace }: ClusterContext,
+  admitsAnySource: boolean,
+): string {
+  const clients = clientPeers(spec, admitsAnySource);
   if (clients.length === 0) return 'anywhere';
-  const elsewhere = 'connections from elsewhere time out';
-  return spec.access.from === undefined
-    ? `namespace ${namespace} only: ${elsewhere}, unless access.from admits them`
-    : `the peers in ${hasGroups ? 'securityGroupIds and ' : ''}access.from only: ${elsewhere}`;
+  const groups = spec.securityGroupIds.length > 0 ? 'securityGroupIds and ' : '';
+  const peers =
+    spec.access.from === undefined ? `namespace ${namespace}` : `the peers in ${groups}access.from`;
+  const sources = clients === 'none' ? `nowhere (${groups}access.from: no peers)` : peers;
+  return `${sources}, if the network plugin enforces NetworkPolicies; otherwise anywhere`;
 }
 
 /**

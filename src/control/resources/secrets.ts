@@ -64,27 +64,49 @@ export function peerTlsSecret(
   return tlsSecret(context, name, identityData(identity), labels);
 }
 
+export interface ConnectionDetails {
+  /** PEM; '' without TLS. */
+  readonly ca: string;
+  /** Null unless the operator has generated the password. */
+  readonly login: { readonly username: string; readonly password: string } | null;
+  /** The endpoint for clients outside Kubernetes. */
+  readonly external: { readonly host: string; readonly port: number } | undefined;
+}
+
 /**
- * Builds the Secret with the connection details, without a user or password. Cluster-aware clients use `host` or `uri`;
- * others use `primaryHost` or `primaryUri`.
- * @param ca PEM; '' without TLS.
+ * Builds a Secret with the connection details, in the format of Service Binding. Cluster-aware clients use `host` or
+ * `uri`; others use `primaryHost` or `primaryUri`.
  */
-export function connectionSecret(context: ClusterContext, ca: string): Manifest {
+export function connectionSecret(
+  context: ClusterContext,
+  { ca, login, external }: ConnectionDetails,
+): Manifest {
   const host = clientHost(context);
   const primary = primaryHost(context);
   const { port, tlsEnabled } = context.spec;
-  const uri = (at: string): string => `${tlsEnabled ? 'rediss' : 'redis'}://${at}:${port}`;
+  const user = login === null ? '' : `${login.username}:${login.password}@`;
+  const uri = (at: string, atPort = port): string =>
+    `${tlsEnabled ? 'rediss' : 'redis'}://${user}${at.includes(':') ? `[${at}]` : at}:${atPort}`;
   return {
     apiVersion: 'v1',
     kind: 'Secret',
-    metadata: ownedMetadata(context, connectionSecretName(context.name)),
+    metadata: ownedMetadata(context, connectionSecretName(context.name, login?.username)),
     type: 'Opaque',
     data: encoded({
+      type: 'redis',
+      provider: 'holdfast',
       host,
       port: String(port),
+      ssl: String(tlsEnabled),
       uri: uri(host),
+      ...login,
       ...(primary === undefined ? {} : { primaryHost: primary, primaryUri: uri(primary) }),
       ...(tlsEnabled ? { 'ca.crt': ca } : {}),
+      ...(external && {
+        externalHost: external.host,
+        externalPort: String(external.port),
+        externalUri: uri(external.host, external.port),
+      }),
     }),
   };
 }

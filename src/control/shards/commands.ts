@@ -22,6 +22,8 @@ export const IMPLEMENTED_COMMANDS = [
   'rebuild',
   'apply-now',
   'rotate-ca',
+  'rotate-password',
+  'revoke-password',
   RECOVER,
   'promote',
   'demote',

@@ -3,6 +3,7 @@
  * constantly, such as durations. Pure.
  */
 import { truncatedList } from '#api/truncated-list.ts';
+import type { UserSetting } from '#protocol/admin/wire.ts';
 import { hasAllSlots } from '#control/topology/resharding.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import { slotRangeText } from '#control/topology/slots.ts';
@@ -23,10 +24,11 @@ export function readyCondition(facts: ClusterFacts): ClusterIntent {
     return { type, status: 'False', reason: 'ShardUnavailable', message: unassigned };
   }
   if (missing.length === 0) {
-    if (facts.settings.users.some(({ on }) => on)) {
+    if (facts.settings.users.some(canLogIn)) {
       return { type, status: 'True', reason: 'AllSlotsServed', message: 'all slots are served' };
     }
-    const why = facts.acl.state === 'missing' ? 'does not exist' : 'has no enabled user';
+    const why =
+      facts.acl.state === 'missing' ? 'does not exist' : 'has no enabled user with a valid login';
     const message = `no user can connect: ACL ${spec.aclName} ${why}`;
     return { type, status: 'False', reason: 'NobodyAdmitted', message };
   }
@@ -45,6 +47,10 @@ export function readyCondition(facts: ClusterFacts): ClusterIntent {
   }
   const message = `no primary serves the slots of shard ${truncatedList(down)}`;
   return { type, status: 'False', reason: 'ShardUnavailable', message };
+}
+
+function canLogIn({ on, noPassword, passwordSha256, tokenSubjects }: UserSetting): boolean {
+  return on && (noPassword || passwordSha256.length > 0 || tokenSubjects !== undefined);
 }
 
 export function slotsAssigned(facts: ClusterFacts): ClusterIntent {
@@ -76,7 +82,7 @@ export function aclSynced({ acl, settings, appliedRevision, shards }: ClusterFac
     return { type, status: 'False', reason: 'ACLNotFound', message };
   }
   if (acl.state === 'found') {
-    const broken = acl.users.filter(({ setting }) => setting === null).map(({ name }) => name);
+    const broken = acl.users.filter(({ hasFault }) => hasFault).map(({ name }) => name);
     if (broken.length > 0) {
       const message = `users that are not ready: ${truncatedList(broken)}`;
       return { type, status: 'False', reason: 'ACLNotReady', message };

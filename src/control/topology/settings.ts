@@ -6,14 +6,17 @@
  */
 import type { MemberStatus, Settings, TokenTrust, UserSetting } from '#protocol/admin/wire.ts';
 import type { CaptureDefinition } from '#protocol/capture/definition.ts';
+import { type RequestedUser, resolveUser } from '#control/access/requested-user.ts';
 import type { ShardView } from './shard.ts';
 
 /** An existing User and its setting. */
 export interface AdmittedUser {
   readonly name: string;
   readonly uid: string;
-  /** Null if the User exists but is currently invalid. */
-  readonly setting: Settings['users'][number] | null;
+  /** Null if the object is invalid. */
+  readonly setting: RequestedUser | null;
+  /** The User is not ready, so only a part of its spec applies. */
+  readonly hasFault?: true;
 }
 
 export type ObservedAcl =
@@ -80,7 +83,9 @@ export function settingsFor(
   const needsNewRevision =
     kept !== null &&
     (kept.revision <= takenOver || shards.some((shard) => hasReplicaWithoutFields(shard, kept)));
-  const known = needsNewRevision ? { ...kept, revision: 0 } : kept;
+  // Settings that are older than those of the members were restored, and may have users that were revoked since.
+  const current = kept !== null && kept.revision < newestOf(shards) ? { ...kept, users: [] } : kept;
+  const known = needsNewRevision && current !== null ? { ...current, revision: 0 } : current;
   // An async member that became the primary would omit events from a capture that has started.
   const startable = captures.filter(
     ({ name }) => !hasAsyncMember(shards) || kept?.captures?.some((one) => one.name === name),
@@ -128,7 +133,7 @@ function hasReplicaWithoutFields(
 
 /**
  * Returns the desired settings. If the ACL is missing, the last applied users are kept; if there were none, no user is
- * enabled. An invalid user keeps its last applied state. A deleted user is revoked regardless of the ACL, and a later
+ * enabled. The invalid parts of a user keep their last applied state. A deleted user is revoked regardless of the ACL, and a later
  * user with the same name does not inherit its permissions.
  * @param newestRevision the highest revision that any member reports
  * @param trust the current token keys, or null to keep the stored ones. Only settings with a token user contain them.
@@ -151,14 +156,24 @@ export function decideSettings(
     JSON.stringify(kept.tokenTrust) === JSON.stringify(tokenTrust) &&
     JSON.stringify(kept.captures ?? []) === JSON.stringify(captures) &&
     JSON.stringify(kept.parameters) === JSON.stringify(parameters);
-  if (asApplied && users.every((user) => uidIn(kept, user.name) === user.uid)) {
+  if (asApplied && originsOf(kept.users) === originsOf(users)) {
     return { settings: kept, changed: false };
   }
-  // Settings that were stored without uids get them without a new revision.
+  // Members need no new revision for uids that the stored settings lacked, or for the sources of passwords.
   const revision = asApplied ? kept.revision : Math.max(kept?.revision ?? 0, newestRevision) + 1;
   const tokens = tokenTrust === undefined ? {} : { tokenTrust };
   const feeds = captures.length === 0 ? {} : { captures };
   return { settings: { revision, users, parameters, ...tokens, ...feeds }, changed: true };
+}
+
+/** True if a client gets access without a password or a token. */
+export function hasOpenUser(users: readonly UserSetting[]): boolean {
+  return users.some(({ on, noPassword }) => on && noPassword);
+}
+
+/** True if the settings are those of the built-in ACL open-access. */
+export function isOpenToAll({ users }: Settings): boolean {
+  return hasOpenUser(users.filter(isBuiltIn));
 }
 
 /** True if one of the users logs in with tokens. */
@@ -169,6 +184,10 @@ export function hasTokenUser(users: readonly UserSetting[]): boolean {
 /** Returns the names of the Users that `kept` was built from. */
 export function keptUserNames(kept: Settings | null): readonly string[] {
   return (kept?.users ?? []).filter((user) => !isBuiltIn(user)).map(({ name }) => name);
+}
+
+function originsOf(users: readonly UserSetting[]): string {
+  return JSON.stringify(users.map(({ uid, passwordSources = [] }) => [uid, passwordSources]));
 }
 
 function uidIn(kept: Settings, name: string): string | undefined {
@@ -182,8 +201,9 @@ export function desiredUsers(acl: ObservedAcl, kept: Settings | null): readonly 
     const last = kept?.users.find((user) => user.name === name && !isBuiltIn(user));
     const isSame = last !== undefined && (last.uid ?? uid) === uid;
     if (acl.state === 'missing' && !isSame) continue;
-    if (setting !== null) users.push({ ...setting, uid });
-    else if (isSame) users.push({ ...last, uid });
+    const own = isSame ? last : undefined;
+    const next = setting === null ? own : resolveUser(setting, own);
+    if (next) users.push({ ...next, uid });
   }
   if (!users.some((user) => user.name === DEFAULT_USER)) {
     const builtIn = acl.state === 'missing' ? kept?.users.find(isBuiltIn) : undefined;
@@ -201,8 +221,10 @@ function isBuiltIn(user: UserSetting): boolean {
 }
 
 /** True if `users` has a user with this name and other passwords or permissions. */
-export function hasOtherVersion(users: readonly UserSetting[], user: UserSetting): boolean {
-  return users.some((other) => other.name === user.name && !sameUsers([other], [user]));
+export function hasOtherVersion(users: readonly UserSetting[], user: RequestedUser): boolean {
+  return users.some(
+    (other) => other.name === user.name && !sameUsers([other], [resolveUser(user, other) ?? user]),
+  );
 }
 
 function sameUsers(one: readonly UserSetting[], other: readonly UserSetting[]): boolean {

@@ -1,6 +1,6 @@
 /** Serves the operations on ACLs. An ACL may list `default`, which stays disabled unless a User has that name. */
 import type * as aws from '@aws-sdk/client-memorydb';
-import { OPEN_ACCESS } from '#api/acl.ts';
+import { aclNameOf, OPEN_ACCESS } from '#api/acl.ts';
 import type { Acl } from '#api/kinds.ts';
 import { Fault, invalidCombination } from '#gateway/protocol/fault.ts';
 import { page } from '#gateway/protocol/paging.ts';
@@ -62,7 +62,7 @@ export const ACL_OPERATIONS = {
     const open = ACLs.find(({ Name }) => Name === OPEN_ACCESS);
     if (open !== undefined) {
       const clusters = await list(call, 'MemoryCluster');
-      open.Clusters = clusters.filter(({ spec }) => spec.aclName === OPEN_ACCESS).map(nameOf);
+      open.Clusters = clusters.filter((cluster) => aclNameOf(cluster) === OPEN_ACCESS).map(nameOf);
     }
     return { ACLs, NextToken };
   },

@@ -2,6 +2,7 @@
  * Converts the parameters of CreateCluster and UpdateCluster to fields of a MemoryCluster spec. It refuses at once what
  * the operator would refuse later, because an AWS client does not see conditions.
  */
+import { OPEN_ACCESS } from '#api/acl.ts';
 import type * as aws from '@aws-sdk/client-memorydb';
 import { type BackupLocation, hasLocation } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
@@ -24,6 +25,7 @@ const MINUTES_PER_DAY = 1440;
 export async function specOfNewCluster(call: Call, input: CreateRequest): Promise<object> {
   const { SubnetGroupName, NumShards } = input;
   const common = await commonFields(call, input, undefined);
+  checkLoginHasTls(input.ACLName, input.TLSEnabled);
   const { numShards, ...source } = await restoreFields(call, input);
   const size = volumeSize(call, input.NodeType, '0');
   checkDataTiering(call, input.NodeType, input.DataTiering);
@@ -45,6 +47,7 @@ export async function specPatch(
   input: UpdateRequest,
   cluster: MemoryCluster,
 ): Promise<object> {
+  checkLoginHasTls(input.ACLName, cluster.spec.tlsEnabled);
   const { NodeType, EngineVersion, ReplicaConfiguration, ShardConfiguration } = input;
   const { engineVersion, resources, paused } = cluster.spec;
   if (paused) throw stateFault(cluster, 'is paused: set spec.paused to false');
@@ -216,4 +219,10 @@ export function otherBucket({ backend }: Call, parameter: string, bucket: string
   const remedy =
     backend.tables === null ? ', which local mode lacks' : ': set the chart value backups.s3';
   throw invalidCombination(`${parameter} needs access to S3${remedy}`);
+}
+
+/** Holdfast accepts passwords without TLS, but MemoryDB does not. */
+function checkLoginHasTls(aclName: string | undefined, tlsEnabled: boolean | undefined): void {
+  if (tlsEnabled === false && aclName !== undefined && aclName.toLowerCase() !== OPEN_ACCESS)
+    throw invalidValue('ACLName must be open-access if TLS is disabled');
 }

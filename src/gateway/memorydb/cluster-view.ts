@@ -2,6 +2,7 @@
  * Describes a MemoryCluster in MemoryDB's terms. Terraform fails on any state that MemoryDB lacks, and reads the
  * cluster as soon as it is `available`, so that state must mean that every accepted change is complete.
  */
+import { aclNameOf } from '#api/acl.ts';
 import { isDeferral } from '#api/conditions/conditions.ts';
 import type * as aws from '@aws-sdk/client-memorydb';
 import type { MemoryCluster } from '#api/kinds.ts';
@@ -153,7 +154,7 @@ export function describeCluster(call: Call, cluster: MemoryCluster): aws.Cluster
     })),
     TLSEnabled: spec.tlsEnabled,
     ARN: arnOf(call, cluster),
-    ACLName: spec.aclName,
+    ACLName: aclNameOf(cluster),
     AutoMinorVersionUpgrade: spec.autoMinorVersionUpgrade,
     DataTiering: tieringOf(call, cluster),
     NetworkType: spec.service.ipFamilyPolicy === 'RequireDualStack' ? 'dual_stack' : 'ipv4',
@@ -167,7 +168,7 @@ function pendingUpdatesOf(cluster: MemoryCluster): aws.ClusterPendingUpdates | u
   const { spec, status } = cluster;
   const resharding = status?.pendingUpdates?.resharding;
   const update = pendingUpdate(cluster);
-  const changesAcl = (status?.acl?.name ?? spec.aclName) !== spec.aclName;
+  const changesAcl = spec.aclName !== '' && (status?.acl?.name ?? spec.aclName) !== spec.aclName;
   if (resharding === undefined && update === undefined && !changesAcl) return undefined;
   return {
     Resharding: resharding && {

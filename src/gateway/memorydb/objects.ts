@@ -2,6 +2,7 @@
  * Reads and writes custom resources on behalf of a caller, and reports failures as the faults of their kind. Every
  * change goes through this file, which refuses objects that the gateway does not manage.
  */
+import { aclNameOf } from '#api/acl.ts';
 import type { Tag } from '@aws-sdk/client-memorydb';
 import { API_VERSION, type Kind, type ResourceOf } from '#api/kinds.ts';
 import { ANNOTATIONS, MANAGED_BY_GATEWAY } from '#api/names.ts';
@@ -188,7 +189,9 @@ export async function removeUnused<K extends Kind>(
 ): Promise<ResourceOf[K]> {
   const object = await getWritable(call, kind, name);
   const clusters = await list(call, 'MemoryCluster');
-  const users = clusters.filter(({ spec }) => spec[field] === nameOf(object)).map(nameOf);
+  const users = clusters
+    .filter((one) => (field === 'aclName' ? aclNameOf(one) : one.spec[field]) === nameOf(object))
+    .map(nameOf);
   if (users.length > 0) throw stateFault(object, `is in use by the cluster ${users.join(', ')}`);
   return remove(call, object);
 }

@@ -22,7 +22,8 @@ export function reconcileAccess(
   for (const user of store.resources('User')) {
     const { name, generation = 1 } = user.metadata;
     const evaluation = observeUser(user, secrets);
-    users.set(name, evaluation.setting === null ? { reason: evaluation.ready.reason } : 'ready');
+    const { ready } = evaluation;
+    users.set(name, ready.status === 'True' ? 'ready' : { reason: ready.reason });
     const aclNames = acls
       .filter(({ spec }) => spec.userNames.includes(name))
       .map(({ metadata }) => metadata.name);

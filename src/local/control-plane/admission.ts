@@ -5,6 +5,8 @@ import { describeErrors, parseManifest } from '#api/schema/parse.ts';
 import { invariant } from '#base/invariant.ts';
 import { ApiError } from '#kube/errors.ts';
 import { fieldAt, isRecord, type KubeObject } from '#kube/object.ts';
+import { generatedPasswordProblem } from '#local/manifest/generated-passwords.ts';
+import { withLocalAcl } from '#local/manifest/users.ts';
 
 const OBJECT_NAME = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
 const MAX_NAME_LENGTH = 253;
@@ -34,7 +36,11 @@ export function admit(given: KubeObject, previous?: KubeObject): KubeObject {
   const options = previous === undefined ? {} : { previous: asResource(kind, previous) };
   const parsed = parseManifest(kind, object, options);
   if (!parsed.ok) throw invalid(describeErrors(parsed.errors));
-  return { ...parsed.value };
+  const resource: ResourceOf[Kind] = parsed.value;
+  const problem = generatedPasswordProblem(resource);
+  if (problem !== '') throw invalid(problem);
+  if (resource.kind !== 'MemoryCluster') return { ...resource };
+  return { ...withLocalAcl(resource, previous && asResource('MemoryCluster', previous)) };
 }
 
 /** Returns an admitted object with the type of its kind. */

@@ -27,7 +27,7 @@ function startValues(definition: ClusterDefinition): readonly unknown[] {
     [spec.durability, spec.reads, spec.asyncLossBoundMs, spec.ioPath],
     [spec.maxConnections, spec.electionTimeoutMs, spec.maxStallMs],
     [keyMemoryBytes(definition), spec.resources, spec.transactionLog.resources],
-    [spec.tls.clientAuth, spec.tls.extraNames, clientCertificate, encryptionKey === null],
+    [spec.tls.clientAuth ?? 'None', spec.tls.extraNames, clientCertificate, encryptionKey === null],
   ];
 }
 

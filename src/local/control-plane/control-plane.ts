@@ -22,7 +22,7 @@ import { type ClusterContext, ClusterController } from './cluster-controller.ts'
 import { type PlaneContext, subjectOf } from './context.ts';
 import { FileStore, NAMESPACE } from './file-store.ts';
 import { reconcileGroups } from './groups.ts';
-import { checkPartitions, checkRestored, manifestObjects } from './manifest-objects.ts';
+import { checkRestored, checkStoredSettings, manifestObjects } from './manifest-objects.ts';
 import { type SnapshotContext, SnapshotController } from './snapshot-controller.ts';
 import { startInOrder, startOnFreePorts, type StartOptions } from './start-options.ts';
 
@@ -111,7 +111,7 @@ export class LocalControlPlane {
       ? selfContained(given)
       : { manifests: given, unrestored: [] };
     const objects = manifestObjects(this.store, manifests, !manifestsOnly);
-    checkPartitions(directory, manifests);
+    checkStoredSettings(directory, manifests);
     if (this.#options.clusterOptions?.bringContent === undefined)
       checkRestored(directory, unrestored);
     const added = [...manifests.clusters.keys()].filter((name) => !this.#lockedClusters.has(name));

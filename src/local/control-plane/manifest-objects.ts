@@ -3,10 +3,12 @@ import { OPEN_ACCESS } from '#api/acl.ts';
 import type { Kind, MemoryCluster, ResourceOf } from '#api/kinds.ts';
 import { ANNOTATIONS } from '#api/names.ts';
 import { describeErrors, parseManifest } from '#api/schema/parse.ts';
+import { isOpenToAll } from '#control/topology/settings.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { defineClusters } from '#local/definition.ts';
 import { clusterFiles } from '#local/files.ts';
 import { ManifestError, type Manifests, type Secret } from '#local/manifest/manifest.ts';
+import { withLocalAcl } from '#local/manifest/users.ts';
 import { intactState } from '#local/state.ts';
 import { type FileStore, NAMESPACE } from './file-store.ts';
 
@@ -38,17 +40,25 @@ export function manifestObjects(
 }
 
 /** Throws {@link ManifestError}. Compares with the applied settings, because no manifest is kept between runs. */
-export function checkPartitions(directory: string, { clusters }: Manifests): void {
-  const problems = [...clusters].flatMap(([cluster, { spec }]) =>
-    (intactState(clusterFiles(directory, cluster))?.settings?.captures ?? [])
+export function checkStoredSettings(directory: string, { clusters }: Manifests): void {
+  const problems = [...clusters].flatMap(([cluster, { spec }]) => {
+    const settings = intactState(clusterFiles(directory, cluster))?.settings ?? null;
+    const ofCaptures = (settings?.captures ?? [])
       .filter(({ name, partitions }) =>
         spec.changeCaptures.some((one) => one.name === name && one.partitions !== partitions),
       )
       .map(
         ({ name, partitions }) =>
-          `MemoryCluster/${cluster}: spec.changeCaptures[${name}].partitions cannot be changed: set it to ${partitions}, or add a capture with another name`,
-      ),
-  );
+          `spec.changeCaptures[${name}].partitions cannot be changed: set it to ${partitions}, or add a capture with another name`,
+      );
+    const ofAcl =
+      spec.aclName === '' && settings !== null && !isOpenToAll(settings)
+        ? [
+            'spec.aclName is missing, but the cluster has users: name their ACL, or open-access to admit every client',
+          ]
+        : [];
+    return [...ofCaptures, ...ofAcl].map((problem) => `MemoryCluster/${cluster}: ${problem}`);
+  });
   if (problems.length > 0) throw new ManifestError(problems);
 }
 
@@ -93,7 +103,7 @@ function clusterProblem(
       ? ''
       : 'removing a cluster requires a restart';
   const { aclName, tls } = previous.spec;
-  if (next.spec.aclName === OPEN_ACCESS && aclName !== OPEN_ACCESS) {
+  if (withLocalAcl(next).spec.aclName === OPEN_ACCESS && aclName !== OPEN_ACCESS) {
     return `removing the ACL ${aclName} opens the cluster to all clients and requires a restart`;
   }
   if (!restarts) return '';
@@ -105,7 +115,9 @@ function clusterProblem(
 }
 
 /** Keeps only the tags of the annotations. The others could allow changes, or repeat an operation at every start. */
-function resourceObject({ apiVersion, kind, metadata, spec }: ResourceOf[Kind]): KubeObject {
+function resourceObject(resource: ResourceOf[Kind]): KubeObject {
+  const { apiVersion, kind, metadata, spec } =
+    resource.kind === 'MemoryCluster' ? withLocalAcl(resource) : resource;
   const tags = metadata.annotations?.[ANNOTATIONS.awsTags];
   const annotations = tags === undefined ? {} : { [ANNOTATIONS.awsTags]: tags };
   return {

@@ -26,6 +26,7 @@ export interface Secret {
   /** The decoded values. */
   readonly data: ReadonlyMap<string, Uint8Array>;
 }
+import { generatedPasswordProblem } from './generated-passwords.ts';
 
 /** All loaded objects, by name. Local mode has only one namespace. */
 export interface Manifests {
@@ -206,6 +207,8 @@ class Collector {
     }
     const object = parsed.value;
     const { name } = object.metadata;
+    const problem = generatedPasswordProblem(object);
+    if (problem !== '') report('spec', problem);
     if (object.kind === 'MemoryCluster') this.#clusters.set(name, object);
     else if (object.kind === 'User') this.#users.set(name, object);
     else if (object.kind === 'ACL') this.#acls.set(name, object);

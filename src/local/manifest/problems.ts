@@ -40,7 +40,7 @@ function clusterProblems({ metadata, spec }: MemoryCluster, manifests: Manifests
   if (spec.suspend)
     problems.push(`${what}: spec.suspend: a suspended cluster has no members to start`);
   const { aclName } = spec;
-  if (aclName === OPEN_ACCESS) return problems;
+  if (aclName === '' || aclName === OPEN_ACCESS) return problems;
   const acl = manifests.acls.get(aclName);
   if (acl === undefined) {
     problems.push(

@@ -1,10 +1,21 @@
 /** Evaluates Users with their Secrets, and resolves the users of a cluster's ACL. */
 import { OPEN_ACCESS } from '#api/acl.ts';
-import type { User } from '#api/kinds.ts';
-import { evaluateUser, readPassword, type UserEvaluation } from '#control/access/evaluate-user.ts';
+import type { MemoryCluster, User } from '#api/kinds.ts';
+import {
+  admittedUser,
+  evaluateUser,
+  readPassword,
+  type UserEvaluation,
+} from '#control/access/evaluate-user.ts';
 import { keptUserNames, type ObservedAcl } from '#control/topology/settings.ts';
 import type { Settings } from '#protocol/admin/wire.ts';
 import type { Manifests } from './manifest.ts';
+
+/** A local cluster listens only on loopback, so without `aclName` it has open access, like a local Redis. */
+export function withLocalAcl(cluster: MemoryCluster, previous?: MemoryCluster): MemoryCluster {
+  const aclName = cluster.spec.aclName || (previous?.spec.aclName ?? '') || OPEN_ACCESS;
+  return { ...cluster, spec: { ...cluster.spec, aclName } };
+}
 
 export function observeUser(user: User, secrets: Manifests['secrets']): UserEvaluation {
   const passwords = user.spec.authenticationMode.passwords.map((reference) => {
@@ -25,9 +36,7 @@ export function observeAcl(
   const users = (acl?.spec.userNames ?? keptUserNames(kept)).flatMap((name) => {
     const user = objects.users.get(name);
     if (user === undefined) return [];
-    return [
-      { name, uid: user.metadata.uid ?? '', setting: observeUser(user, objects.secrets).setting },
-    ];
+    return [admittedUser(user.metadata, observeUser(user, objects.secrets))];
   });
   return { state: acl === undefined ? 'missing' : 'found', name: aclName, users };
 }

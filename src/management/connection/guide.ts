@@ -1,8 +1,9 @@
 /** Describes how applications connect to a cluster. It reads no Secret. */
-import { caConfigMapName } from '#api/names.ts';
+import { aclNameOf, GENERATED_PASSWORD } from '#api/acl.ts';
+import { caConfigMapName, connectionSecretName } from '#api/names.ts';
 import { fieldAt, type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
 import { tryRead } from '#management/kube.ts';
-import { aclNameOf, isOpenAccess } from '#management/model/access.ts';
+import { hasGeneratedPassword, isOpenAccess } from '#management/model/access.ts';
 import type { Platform } from '#management/platform.ts';
 import { type ClientSettings, PASSWORD_VARIABLE, type Snippet, snippetsFor } from './snippets.ts';
 
@@ -50,6 +51,11 @@ async function suggestLogin(
   const { namespace = '' } = cluster.metadata;
   const aclName = aclNameOf(cluster);
   if (isOpenAccess(cluster)) return { user: '', note: 'Clients need no user name or password.' };
+  const generated = (user: string): { user: string; note: string } => ({
+    user,
+    note: `Set the environment variable ${PASSWORD_VARIABLE} to the key password of the Secret ${connectionSecretName(cluster.metadata.name, user)}.`,
+  });
+  if (aclName === GENERATED_PASSWORD) return generated('default');
   const [acl, users] = await Promise.all([
     tryRead('', [], () => store.get('ACL', namespace, aclName)),
     tryRead('', [], () => store.list('User', namespace)),
@@ -64,6 +70,7 @@ async function suggestLogin(
     return { user: 'USER', note };
   }
   const user = found.metadata.name;
+  if (hasGeneratedPassword(found)) return generated(user);
   const credentials: Readonly<Record<string, string>> = {
     iam: `a login token of the user ${user}`,
     'no-password': `any text, because the user ${user} has no password`,

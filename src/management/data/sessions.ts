@@ -1,4 +1,5 @@
-/** Keeps one login for each cluster, in memory. A cluster with open access needs no explicit login. */
+/** Keeps one login for each cluster, in memory. A cluster with a built-in ACL needs no explicit login. */
+import { aclNameOf, GENERATED_PASSWORD } from '#api/acl.ts';
 import { type KubeObject, keyOf } from '#kube/object.ts';
 import { ManagementError } from '#management/errors.ts';
 import { isOpenAccess } from '#management/model/access.ts';
@@ -21,6 +22,8 @@ export class DataSessions {
   readonly #platform: DataPlatform;
   readonly #timeoutMs: number;
   readonly #sessions = new Map<string, { pool: ConnectionPool; identity: string }>();
+  /** The clusters from which the user has logged out, and which therefore get no automatic login. */
+  readonly #loggedOut = new Set<string>();
 
   constructor(platform: DataPlatform, timeoutMs = COMMAND_TIMEOUT_MS) {
     this.#platform = platform;
@@ -29,7 +32,7 @@ export class DataSessions {
 
   async view(id: ClusterName): Promise<LoginView> {
     const cluster = await this.#cluster(id);
-    const pool = this.#poolOf(cluster);
+    const pool = await this.#poolOf(cluster);
     return {
       user: pool?.endReason === '' ? pool.user : null,
       isOpenAccess: isOpenAccess(cluster),
@@ -46,16 +49,18 @@ export class DataSessions {
   /** Reads the password from the user's Secret if `typed` is empty. A failure keeps the previous login. */
   async logIn(id: ClusterName, user: string, typed: string): Promise<LoginView> {
     const cluster = await this.#cluster(id);
-    const password = typed || (await this.#passwordOf(id, user));
+    const password = typed || (await this.#passwordOf(cluster, user));
     const pool = new ConnectionPool(this.#platform, { user, password });
     // Connecting verifies the password, even if the ACL denies PING.
     await this.#clientOf(cluster, pool, 0).send('any', ['PING']);
     this.#start(cluster, pool);
+    this.#loggedOut.delete(keyOf(cluster));
     return this.view(id);
   }
 
   logOut(id: ClusterName): Promise<LoginView> {
     this.#end(keyOf({ metadata: id }));
+    this.#loggedOut.add(keyOf({ metadata: id }));
     return this.view(id);
   }
 
@@ -63,7 +68,7 @@ export class DataSessions {
   async client(scope: ClusterName & { user: string; database: number }): Promise<DataClient> {
     const { name, user, database } = scope;
     const cluster = await this.#cluster(scope);
-    const pool = this.#poolOf(cluster);
+    const pool = await this.#poolOf(cluster);
     if (pool?.user !== user) {
       throw new ManagementError(
         'invalid-state',
@@ -89,8 +94,8 @@ export class DataSessions {
     return new DataClient({ store, pool, database, timeoutMs: this.#timeoutMs }, cluster);
   }
 
-  async #passwordOf({ namespace }: ClusterName, user: string): Promise<Uint8Array | string> {
-    const stored = await storedPassword(this.#platform.store, namespace, user);
+  async #passwordOf(cluster: KubeObject, user: string): Promise<Uint8Array | string> {
+    const stored = await storedPassword(this.#platform.store, cluster, user);
     if (typeof stored !== 'string') return stored;
     if (stored === 'none') return '';
     throw new ManagementError(
@@ -101,11 +106,19 @@ export class DataSessions {
     );
   }
 
-  #poolOf(cluster: KubeObject): ConnectionPool | undefined {
+  async #poolOf(cluster: KubeObject): Promise<ConnectionPool | undefined> {
     const key = keyOf(cluster);
     if (this.#sessions.get(key)?.identity !== identityOf(cluster)) this.#end(key);
     if (!this.#sessions.has(key) && isOpenAccess(cluster)) {
       this.#start(cluster, new ConnectionPool(this.#platform, { user: 'default', password: null }));
+    }
+    // A login ends when its password is revoked, and the Secret then has the new one.
+    const needsLogin = (): boolean =>
+      this.#sessions.get(key)?.pool.endReason !== '' && !this.#loggedOut.has(key);
+    if (aclNameOf(cluster) === GENERATED_PASSWORD && needsLogin()) {
+      const password = await storedPassword(this.#platform.store, cluster, 'default');
+      if (typeof password !== 'string' && needsLogin())
+        this.#start(cluster, new ConnectionPool(this.#platform, { user: 'default', password }));
     }
     return this.#sessions.get(key)?.pool;
   }

@@ -1,11 +1,12 @@
 /** Summarizes the users of a cluster and their permissions from its ACL and User objects. */
-import { OPEN_ACCESS } from '#api/acl.ts';
+import { aclNameOf, GENERATED_PASSWORD, OPEN_ACCESS } from '#api/acl.ts';
+import { connectionSecretName } from '#api/names.ts';
 import { type KubeObject, listAt, numberAt, stringAt } from '#kube/object.ts';
 
 export interface AccessObjects {
   readonly cluster: KubeObject;
   readonly aclName: string;
-  /** Null if the ACL does not exist or the cluster uses `open-access`. */
+  /** Null if the ACL does not exist or is built in. */
   readonly acl: KubeObject | null;
   readonly users: readonly KubeObject[];
 }
@@ -14,7 +15,7 @@ export interface UserAccess {
   readonly name: string;
   /** The access string. */
   readonly may: string;
-  /** The applied and the requested number of passwords, such as `1 of 2`, or `none needed`. */
+  /** The applied and the requested number of passwords, such as `1 of 2`; or `generated`, or `none needed`. */
   readonly passwords: string;
   readonly ready: boolean;
   readonly message: string;
@@ -30,8 +31,13 @@ export interface Access {
   readonly notes: readonly string[];
 }
 
-export function aclNameOf(cluster: KubeObject): string {
-  return stringAt(cluster, 'spec', 'aclName') || OPEN_ACCESS;
+const GENERATED = 'generated';
+
+export function hasGeneratedPassword({ spec }: KubeObject): boolean {
+  return (
+    stringAt(spec, 'authenticationMode', 'type') === 'password' &&
+    listAt(spec, 'authenticationMode', 'passwords').length === 0
+  );
 }
 
 export function isOpenAccess(cluster: KubeObject): boolean {
@@ -49,6 +55,17 @@ export function accessOf({ cluster, aclName, acl, users }: AccessObjects): Acces
   );
   const isSynced = stringAt(synced, 'status') === 'True';
   const notes = [stringAt(synced, 'message') || 'not reconciled by the operator yet'];
+  if (aclName === GENERATED_PASSWORD) {
+    const user = {
+      name: 'default',
+      may: 'on ~* &* +@all',
+      passwords: GENERATED,
+      ready: true,
+      message: '',
+    };
+    notes.push(`the password is in the Secret ${connectionSecretName(cluster.metadata.name)}`);
+    return { acl: aclName, users: [user], inForce: isSynced, notes };
+  }
   if (acl === null) {
     return {
       acl: aclName,
@@ -86,8 +103,11 @@ function accessOfUser(user: KubeObject): UserAccess {
   return {
     name: user.metadata.name,
     may: stringAt(user, 'status', 'accessString') || stringAt(user, 'spec', 'accessString'),
-    passwords:
-      asked === 0 ? 'none needed' : `${numberAt(user, 'status', 'passwordCount')} of ${asked}`,
+    passwords: hasGeneratedPassword(user)
+      ? GENERATED
+      : asked === 0
+        ? 'none needed'
+        : `${numberAt(user, 'status', 'passwordCount')} of ${asked}`,
     ready: isReady,
     message: isReady ? '' : stringAt(ready, 'message') || 'not reconciled by the operator yet',
   };

@@ -1,5 +1,5 @@
 /** Finds the items of docs/how-to/production.md that a cluster lacks. They never make it unhealthy. */
-import { OPEN_ACCESS } from '#api/acl.ts';
+import { aclNameOf, OPEN_ACCESS } from '#api/acl.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 
 export interface MissingItem {
@@ -26,7 +26,11 @@ export function missingForProduction(
       ? reasonOf('ZoneSpread') === 'Spread'
       : status?.availabilityMode === 'MultiAZ';
   const checks: readonly (readonly [item: string, isMissing: boolean, remedy: string])[] = [
-    ['users', spec.aclName === OPEN_ACCESS, 'set aclName, so that clients must log in'],
+    [
+      'users',
+      aclNameOf({ spec, status }) === OPEN_ACCESS,
+      'set aclName to generated-password or to an ACL, so that clients must log in',
+    ],
     ['zones', !isSpread, isPlaced ? 'spread each shard across three zones' : 'not known yet'],
     ['replicas', spec.numReplicasPerShard === 0, 'set numReplicasPerShard to at least 1'],
     ['durability', spec.durability !== 'sync', 'set durability to sync'],

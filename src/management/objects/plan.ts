@@ -1,5 +1,5 @@
 /** Turns a requested change into the object to write. Planning writes nothing, and its result is not redacted. */
-import { OPEN_ACCESS } from '#api/acl.ts';
+import { isBuiltInAcl, OPEN_ACCESS } from '#api/acl.ts';
 import { API_VERSION } from '#api/kinds.ts';
 import { isNotFound } from '#kube/errors.ts';
 import { fieldAt, type KubeObject, listAt, stringAt } from '#kube/object.ts';
@@ -15,13 +15,7 @@ import type {
 } from '#management/model/objects/change.ts';
 import { type Manifest, redactedManifest, unredact } from '#management/model/objects/redaction.ts';
 import { OPEN_ACCESS_RISK, risksOf } from '#management/model/objects/risks.ts';
-import {
-  compactSpec,
-  patchBetween,
-  type Spec,
-  valueOrDefault,
-  withValue,
-} from '#management/model/objects/spec.ts';
+import { compactSpec, patchBetween, type Spec, withValue } from '#management/model/objects/spec.ts';
 import { inputErrors } from '#management/model/objects/validation.ts';
 import { objectsIn, type Platform } from '#management/platform.ts';
 import { planRestore, type RestoreRequest } from '#management/restore.ts';
@@ -75,7 +69,7 @@ async function aclErrors(
   patch: Spec,
 ): Promise<InputError[]> {
   const name = stringAt(patch, 'aclName');
-  if (name === '' || name === OPEN_ACCESS) return [];
+  if (name === '' || isBuiltInAcl(name)) return [];
   const isMissing = await store.get('ACL', namespace, name).then(() => false, isNotFound);
   const message = `ACL ${name} does not exist: create it first`;
   return isMissing ? [{ field: 'spec.aclName', message }] : [];
@@ -90,14 +84,15 @@ async function planCreation(platform: Platform, change: Change): Promise<Plan> {
   if (kind === 'Snapshot' && clusterName !== '' && errors.length === 0) {
     checkBackup(await findCluster(objectsIn(platform, namespace), clusterName), spec);
   }
-  const warnings = kind === 'MemoryCluster' && isOpen(spec) ? [OPEN_ACCESS_RISK] : [];
+  const warnings = kind === 'MemoryCluster' && isOpen(platform, spec) ? [OPEN_ACCESS_RISK] : [];
   return startsWithData(object.spec)
     ? { object, errors, notes: [], risks: warnings }
     : { object, errors, notes: warnings, risks: [] };
 }
 
-function isOpen(spec: Spec): boolean {
-  return valueOrDefault('MemoryCluster', spec, 'aclName') === OPEN_ACCESS;
+function isOpen({ kind }: Platform, spec: Spec): boolean {
+  const name = stringAt(spec, 'aclName');
+  return name === OPEN_ACCESS || (name === '' && kind === 'local');
 }
 
 function startsWithData(spec: Spec): boolean {
@@ -147,7 +142,7 @@ async function planRestored(
     object: newObject(platform, change, cluster['spec']),
     errors,
     notes: [`The new cluster uses ${note}.`],
-    risks: 'aclName' in overrides && isOpen(overrides) ? [OPEN_ACCESS_RISK] : [],
+    risks: 'aclName' in overrides && isOpen(platform, overrides) ? [OPEN_ACCESS_RISK] : [],
   };
 }
 

@@ -1,4 +1,5 @@
 /** Creates the caches of the watched Kubernetes objects, with their indexes. */
+import { aclNameOf } from '#api/acl.ts';
 import { LABELS } from '#api/names.ts';
 import { Cache } from '#kube/cache.ts';
 import { listAt, stringAt } from '#kube/object.ts';
@@ -22,7 +23,7 @@ function indexersOf(kind: WatchedKind): Record<string, (object: KubeObject) => r
     case 'MemoryCluster':
       return {
         ...BY_NAMESPACE,
-        [INDEX.refers]: (object) => within(object, [stringAt(object, 'spec', 'aclName')]),
+        [INDEX.refers]: (object) => within(object, [aclNameOf(object)]),
         [INDEX.standbyOf]: (object) =>
           ['', 'promoted', 'stopped'].includes(stringAt(object, 'status', 'follow', 'phase'))
             ? []

@@ -2,6 +2,7 @@
  * Assembles the operator: a Reflector for each watched kind and namespace, a work queue for each Holdfast kind, and the
  * rules for which objects are reconciled after a change. Change handlers only enqueue keys.
  */
+import { aclNameOf } from '#api/acl.ts';
 import { GROUP, isKind, type Kind, VERSION } from '#api/kinds.ts';
 import { ANNOTATIONS, LABELS, OPERATOR_NAME } from '#api/names.ts';
 import { errorCode, errorMessage, isConflict } from '#kube/errors.ts';
@@ -257,13 +258,15 @@ function dependents(
     ]);
   switch (kind) {
     case 'MemoryCluster': {
-      const named = (other: Kind, field: string): [Kind, string][] =>
-        [...new Set([object, before].map((version) => stringAt(version, 'spec', field)))]
+      const named = (other: Kind, nameIn: (version: KubeObject) => string): [Kind, string][] =>
+        [...new Set([object, before].map((version) => (version ? nameIn(version) : '')))]
           .filter((name) => name !== '')
           .map((name) => [other, `${namespace}/${name}`]);
       return [
-        ...named('ACL', 'aclName'),
-        ...GROUP_KINDS.flatMap((group) => named(group, GROUP_FIELDS[group])),
+        ...named('ACL', aclNameOf),
+        ...GROUP_KINDS.flatMap((group) =>
+          named(group, (version) => stringAt(version, 'spec', GROUP_FIELDS[group])),
+        ),
         ...env.caches.Snapshot.by(INDEX.refers, key).map((snapshot): [Kind, string] => [
           'Snapshot',
           keyOf(snapshot),

@@ -244,6 +244,8 @@ export interface UserSetting {
   readonly on: boolean;
   /** SHA-256 digests of passwords, lower-case hex. */
   readonly passwordSha256: readonly string[];
+  /** The origin of each digest, such as `Secret/key`. Only the control plane reads it. */
+  readonly passwordSources?: readonly string[];
   readonly noPassword: boolean;
   readonly accessString: string;
   /** The `sub` claims of the tokens that log in as this user. Absent for a user without token login. */

@@ -34,7 +34,7 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 automountServiceAccountToken: false
 ---
-# The test creates its own cluster, reads its CA and deletes the cluster.
+# The test creates its own cluster, reads its connection Secret and deletes the cluster.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -48,8 +48,8 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 rules:
 - apiGroups: [""]
-  resources: [configmaps]
-  resourceNames: [{{ $cluster }}-ca]
+  resources: [secrets]
+  resourceNames: [{{ $cluster }}-connection]
   verbs: [get]
 {{- if not .Values.test.cluster }}
 - apiGroups: [holdfast.dev]

@@ -33,35 +33,38 @@ export function NamesInput({ kind, namespace, ...input }: Target & TagsInputProp
   return <TagsInput {...input} data={useNames({ kind, namespace })} limit={MAX_SUGGESTIONS} />;
 }
 
-/** An empty ACL name stays in the spec and fails validation, so that it never selects open access. */
-export function AccessChoice({ value = OPEN_ACCESS, ...input }: InputProps & Scope): ReactNode {
-  const isOpen = value === OPEN_ACCESS;
+/** Stands for an ACL name that is not typed yet. It fails validation, whereas '' would select the default access. */
+const UNNAMED = ' ';
+
+export function AccessChoice({ value = '', ...input }: InputProps & Scope): ReactNode {
+  const choice = value === '' || value === OPEN_ACCESS ? value : UNNAMED;
   return (
     <>
-      <Radio.Group
-        label="Access"
-        className={classes.wide}
-        value={isOpen ? OPEN_ACCESS : 'acl'}
-        onChange={() => input.onChange(isOpen ? '' : OPEN_ACCESS)}
-      >
+      <Radio.Group label="Access" className={classes.wide} value={choice} onChange={input.onChange}>
         <div className={classes.grid}>
+          <Radio
+            value=""
+            label="Default"
+            description="A new cluster gets a generated password, or none in local mode. An existing cluster keeps its access."
+          />
+          <Radio
+            value={UNNAMED}
+            label="Require a login"
+            description="Only the users of an ACL can connect."
+          />
           <Radio
             value={OPEN_ACCESS}
             label="Open access"
             description="Every client that can reach the cluster has full access without a password."
           />
-          <Radio
-            value="acl"
-            label="Require a login"
-            description="Only the users of an ACL can connect."
-          />
         </div>
       </Radio.Group>
-      {!isOpen && (
+      {choice === UNNAMED && (
         <NameInput
           {...input}
           kind="ACL"
-          value={textOf(value)}
+          value={textOf(value).trim()}
+          onChange={(name) => input.onChange(name || UNNAMED)}
           description="The ACL that lists the users. You can create one on the ACLs page."
         />
       )}

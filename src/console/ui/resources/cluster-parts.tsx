@@ -1,7 +1,7 @@
 /** The parts of the cluster page that show and change custom resources. */
 import { Badge, Group, Text } from '@mantine/core';
 import type { ReactNode } from 'react';
-import { OPEN_ACCESS } from '#api/acl.ts';
+import { isBuiltInAcl, OPEN_ACCESS } from '#api/acl.ts';
 import type { ObjectName } from '#console/protocol/objects.ts';
 import { useRead } from '#console/ui/api/hooks.ts';
 import { RestartAction } from '#console/ui/cluster/operations.tsx';
@@ -66,7 +66,11 @@ function Users({ access, namespace }: { access: Access; namespace: string }): Re
     <>
       <Group gap="xs">
         <Text size="sm">ACL</Text>
-        <ObjectLink id={{ kind: 'ACL', namespace, name: access.acl }} />
+        {isBuiltInAcl(access.acl) ? (
+          access.acl
+        ) : (
+          <ObjectLink id={{ kind: 'ACL', namespace, name: access.acl }} />
+        )}
         {access.inForce ? (
           <Badge color="teal">Applied</Badge>
         ) : (
@@ -77,7 +81,8 @@ function Users({ access, namespace }: { access: Access; namespace: string }): Re
         label="Users of the cluster"
         rows={access.users}
         columns={{
-          Name: ({ name }) => <ObjectLink id={{ kind: 'User', namespace, name }} />,
+          Name: ({ name }) =>
+            isBuiltInAcl(access.acl) ? name : <ObjectLink id={{ kind: 'User', namespace, name }} />,
           Status: ({ ready, message }) =>
             ready ? <ReadinessBadge readiness="Ready" /> : <PropertyText text={message} />,
           Permissions: ({ may }) => <PropertyText text={may} />,

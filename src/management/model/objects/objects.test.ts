@@ -12,7 +12,7 @@ function manifest(spec: Spec, kind: Kind = 'MemoryCluster'): Manifest {
 }
 
 test('a compact spec omits empty defaults, but keeps significant empty values and unknown fields', () => {
-  const kept = { aclName: '', access: { from: [{ podSelector: {} }] }, future: {}, numShards: 1 };
+  const kept = { access: { from: [{ podSelector: {} }] }, future: {}, numShards: 1 };
   expect(compactSpec('MemoryCluster', { ...kept, image: '', resources: { limits: {} } })).toEqual(
     kept,
   );
@@ -50,7 +50,7 @@ test.each<[Spec, Spec, string]>([
   [{ transactionLog: { copies: 5 } }, {}, 'fewer log copies'],
   [{}, { suspend: true }, 'All members stop'],
   [{}, { durability: 'async' }, 'lose acknowledged writes'],
-  [{ aclName: 'staff' }, {}, 'Open access'],
+  [{ aclName: 'staff' }, { aclName: 'open-access' }, 'Open access'],
   [{ changeCaptures: [{ name: 'a' }] }, {}, 'removed capture'],
   [{ changeCaptures: [{ name: 'a' }] }, { changeCaptures: [{ name: 'b' }] }, 'removed capture'],
 ])('the change from %j to %j has a risk', (before, after, text) => {
@@ -58,7 +58,7 @@ test.each<[Spec, Spec, string]>([
 });
 
 test('growth and explicit defaults have no risk', () => {
-  expect(risksOf('MemoryCluster', {}, { numShards: 3, aclName: 'open-access' })).toEqual([]);
+  expect(risksOf('MemoryCluster', {}, { numShards: 3, durability: 'sync' })).toEqual([]);
   const changeCaptures = [{ name: 'b' }, { name: 'a', maxBytes: '64Mi' }];
   expect(risksOf('MemoryCluster', { changeCaptures: [{ name: 'a' }] }, { changeCaptures })).toEqual(
     [],

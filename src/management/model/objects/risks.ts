@@ -42,7 +42,11 @@ const RISKS: Readonly<Partial<Record<Kind, readonly Risk[]>>> = {
     ['dataTiering.capacity', changes, 'Members restart. The capacity cannot be lowered again.'],
     ['durability', becomes('async'), 'A failure can lose acknowledged writes.'],
     ['aclName', becomes(OPEN_ACCESS), OPEN_ACCESS_RISK],
-    ['aclName', (_, after) => after !== OPEN_ACCESS, 'Only the users of the new ACL keep access.'],
+    [
+      'aclName',
+      (_, after) => after !== OPEN_ACCESS && after !== '',
+      'Only the users of the new ACL keep access.',
+    ],
     ['clusterMode', becomes(true), 'Clients must support Redis Cluster. You cannot undo this.'],
     ['engineVersion', changes, 'You cannot return to an older engine version.'],
     ['snapshotRetentionLimit', mayShrink, 'Fewer automatic backups are kept.'],

@@ -31,8 +31,8 @@ export class AclController {
       const user = caches.User.get(`${namespace}/${name}`);
       if (user === undefined) users.set(name, 'missing');
       else {
-        const { setting, ready } = await observeUser(this.#env, user);
-        users.set(name, setting === null ? { reason: ready.message } : 'ready');
+        const { ready } = await observeUser(this.#env, user);
+        users.set(name, ready.status === 'True' ? 'ready' : { reason: ready.message });
       }
     }
     const applied = new Map<string, AppliedUsers | null>();

@@ -8,7 +8,13 @@
  */
 import { NodeClientError } from '#clients/admin/errors.ts';
 import { surveySlots } from '#clients/admin/slot-survey.ts';
-import { ANNOTATIONS, LABELS, peerTlsSecretName, restoreJobName } from '#api/names.ts';
+import {
+  ANNOTATIONS,
+  connectionSecretName,
+  LABELS,
+  peerTlsSecretName,
+  restoreJobName,
+} from '#api/names.ts';
 import { ownedBy } from '#kube/apply.ts';
 import type { OwnershipTest } from '#kube/apply.ts';
 import {
@@ -41,6 +47,7 @@ import type { Observed } from './observed.ts';
 import { assignmentConfigMap } from './resharding/slot-assignment.ts';
 import type { PlaceholderStore } from './scheduling/placeholder-store.ts';
 import type { CertificateHolders, CertificateStore } from './security/certificates.ts';
+import { passwordsSecret } from './security/password-secret.ts';
 import { certificateAddresses } from './security/service-addresses.ts';
 import { settingsSecret } from './security/settings-secret.ts';
 import type { ApplyErrorTracker } from './status/apply-errors.ts';
@@ -225,6 +232,11 @@ class Run implements Outcome {
         await this.#apply(settingsSecret(this.#context, action.settings));
         this.progressed = true;
         return;
+      case 'store-passwords':
+        await this.#deleteConnectionSecrets(action.removed);
+        await this.#apply(passwordsSecret(this.#context, action.passwords));
+        this.progressed = true;
+        return;
       case 'apply':
         await this.#apply(action.manifest);
         return;
@@ -297,6 +309,19 @@ class Run implements Outcome {
         return;
       default:
         await this.#sendToMember(action);
+    }
+  }
+
+  /** The Secret of the user `default` stays, and only loses its password. */
+  async #deleteConnectionSecrets(users: readonly string[]): Promise<void> {
+    const { client, secrets } = this.#tools.env;
+    const { name: cluster, namespace, uid } = this.#context;
+    for (const user of users.filter((one) => one !== 'default')) {
+      const name = connectionSecretName(cluster, user);
+      const secret = await secrets.readOwned(namespace, name, uid);
+      secrets.forget(namespace, name);
+      if (secret !== null)
+        await exists(client.delete('Secret', namespace, name, secret.metadata.uid ?? ''));
     }
   }
 

@@ -13,7 +13,7 @@ import type { ReplicatorRequest } from '#control/resources/replicator.ts';
 import type { Owner } from '#control/topology/assignment/balance.ts';
 import type { PutPeers, RetireShard, ShardAction } from '#control/shards/actions.ts';
 import type { EventInput } from '#control/status/event.ts';
-import type { CaName, SignerStep } from './observed.ts';
+import type { CaName, GeneratedPassword, SignerStep } from './observed.ts';
 
 /** One write to a CA's Secret; see security/ca-rotation.ts. */
 export interface RotationStep {
@@ -94,6 +94,12 @@ export type Action =
   | { readonly type: 'delete-unbound-claim'; readonly claim: KubeObject }
   /** Store the settings in their Secret before they are sent to any member. */
   | { readonly type: 'store-settings'; readonly settings: Settings }
+  /** Generate the passwords that are '', store all, and delete the connection Secrets of the `removed` users. */
+  | {
+      readonly type: 'store-passwords';
+      readonly passwords: readonly GeneratedPassword[];
+      readonly removed: readonly string[];
+    }
   | {
       readonly type: 'label-pod';
       readonly pod: string;
@@ -182,6 +188,7 @@ const PHASES: Readonly<Record<Action['type'], number>> = {
   'withdraw-certificate': 1,
   issue: 1,
   'store-settings': 1,
+  'store-passwords': 1,
   apply: 2,
   create: 2,
   'delete-unbound-claim': 2,

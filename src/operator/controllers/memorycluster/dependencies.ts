@@ -6,6 +6,7 @@ import {
   caSecretName,
   disruptionBudgetName,
   issuedSecretName,
+  passwordsSecretName,
   peerTlsSecretName,
   podName,
   servingSecretName,
@@ -14,6 +15,7 @@ import {
 import { listAt, numberAt, stringAt } from '#kube/object.ts';
 import type { ClusterContext, Manifest } from '#control/resources/manifest.ts';
 import { parseMemberName } from '#control/topology/members.ts';
+import { hasOpenUser } from '#control/topology/settings.ts';
 import type { Action } from './actions.ts';
 import { settingsSecretName } from './security/settings-secret.ts';
 
@@ -47,6 +49,8 @@ export function objectOf(action: Action, cluster: string): string {
       return `Certificate/${issuedSecretName(cluster)}`;
     case 'store-settings':
       return `Secret/${settingsSecretName(cluster)}`;
+    case 'store-passwords':
+      return `Secret/${passwordsSecretName(cluster)}`;
     case 'apply':
     case 'create':
       return `${action.manifest.kind}/${action.manifest.metadata.name}`;
@@ -89,6 +93,11 @@ export function needsOf(action: Action, context: ClusterContext): readonly Need[
       // For adopted volumes: the stored settings must be newer than those on the volumes before the bootstrap record is
       // created.
       return [{ object: `Secret/${settingsSecretName(context.name)}`, state: 'written' }];
+    case 'put-settings': {
+      // The policy must stop admitting other namespaces before a client needs no password.
+      const policy = `NetworkPolicy/${context.name}`;
+      return hasOpenUser(action.settings.users) ? [{ object: policy, state: 'written' }] : [];
+    }
     case 'restart-pod': {
       // With the old template, the pod would be recreated unchanged and restarted again and again.
       const member = action.pod.slice(0, -podName('').length);

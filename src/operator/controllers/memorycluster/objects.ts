@@ -17,15 +17,14 @@ import {
   memberStatefulSet,
 } from '#control/resources/member.ts';
 import { logOldSpaceMib } from '#control/resources/memory.ts';
-import { disruptionBudget, networkPolicy, serviceAccount } from '#control/resources/policies.ts';
-import { caConfigMap, connectionSecret } from '#control/resources/secrets.ts';
+import { disruptionBudget, serviceAccount } from '#control/resources/policies.ts';
+import { caConfigMap } from '#control/resources/secrets.ts';
 import { services } from '#control/resources/services.ts';
 import type { Member } from '#control/topology/members.ts';
 import { editsTemplate } from '#kube/cache.ts';
 import type { Action, ObjectReference } from './actions.ts';
 import { capacityOf, claimOf } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
-import { withExternalEndpoint } from './external/actions.ts';
 import { memberServiceActions } from './membership/addresses.ts';
 import { votersToProtect } from './membership/membership.ts';
 import { memberZoneSpread } from './membership/placement.ts';
@@ -49,7 +48,7 @@ import {
 } from './storage/unbound-claims.ts';
 
 /**
- * Returns the actions for all objects except certificates and rollout updates.
+ * Returns the actions for all objects except certificates, client access and rollout updates.
  *
  * @param now RFC 3339
  */
@@ -59,18 +58,13 @@ export function objectActions(
   now: string,
 ): readonly Action[] {
   const { context, observed, shards } = view;
-  const manifests: Manifest[] = [
-    ...services(context),
-    networkPolicy(context, observed.isEgressRestricted, view.external !== null),
-  ];
+  const manifests: Manifest[] = [...services(context)];
   const account = serviceAccount(context);
   if (account !== undefined) manifests.push(account);
   for (const shard of shards) {
     manifests.push(disruptionBudget(context, shard.name, votersToProtect(shard)));
   }
   const ca = observed.certificates.trusted;
-  if (!context.spec.tlsEnabled || ca !== '')
-    manifests.push(withExternalEndpoint(view, connectionSecret(context, ca)));
   if (context.spec.tlsEnabled && ca !== '') manifests.push(caConfigMap(context, ca));
   return [
     ...observed.repairs.map((object): Action => ({ type: 'repair-metadata', object })),

@@ -2,6 +2,7 @@
  * Collects the observed state of a MemoryCluster: cached objects, Secrets, zones, users and each member's status. It
  * only reads. A member that does not respond is recorded as such and is not an error.
  */
+import { aclNameOf } from '#api/acl.ts';
 import { withDefaultLocation } from '#api/default-location.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { ANNOTATIONS, CONTAINERS, LABELS, podName } from '#api/names.ts';
@@ -39,7 +40,8 @@ import type { PlaceholderStore } from './scheduling/placeholder-store.ts';
 import { memberResources } from './scheduling/pod-resources.ts';
 import type { CertificateStore } from './security/certificates.ts';
 import { isEgressRestricted } from './security/egress.ts';
-import { observeAcl } from './security/observe-acl.ts';
+import { observeAcl, withAclName } from './security/observe-acl.ts';
+import { readPasswords } from './security/password-secret.ts';
 import { certificateAddresses } from './security/service-addresses.ts';
 import { readSettings } from './security/settings-secret.ts';
 import type { TokenKeyReader } from './security/token-keys.ts';
@@ -73,7 +75,9 @@ export async function observe(
   const { env, operator } = tools;
   const { name, namespace = '', uid = '' } = object.metadata;
   const key = `${namespace}/${name}`;
-  const cluster = withDefaultLocation(parsed('MemoryCluster', object), operator.backups);
+  const settings = await readSettings(env, namespace, name, uid);
+  const written = withDefaultLocation(parsed('MemoryCluster', object), operator.backups);
+  const cluster = withAclName(written, settings);
   const { live, pods, repairs } = await tools.inventory.read(object);
   const previous = cluster.ok
     ? cluster.value.status
@@ -109,9 +113,8 @@ export async function observe(
   const silent = silentPods(members.values(), pods);
   await rereadMountedSecrets(env, pods.values());
   const outages = outagesOf(silent, await tools.nodes.read(areNodesOutdated(silent, nodes)));
-  const settings = await readSettings(env, namespace, name, uid);
   const policies = env.caches.ForeignPolicy.by(INDEX.namespace, namespace);
-  const acl = await observeAcl(env, namespace, spec?.aclName ?? '', settings);
+  const acl = await observeAcl(env, namespace, spec?.aclName ?? aclNameOf(object), settings);
   return {
     operator,
     object,
@@ -131,6 +134,7 @@ export async function observe(
     zones: cluster.ok ? eligibleZones(nodes, cluster.value.spec.scheduling) : [],
     isEgressRestricted: isEgressRestricted(policies, name, [...pods.values()]),
     acl,
+    passwords: await readPasswords(env, object, acl),
     tokenKeys: await tools.tokenKeys.observe(acl, settings),
     groups: await observeGroups(env, cluster, operator.subnets),
     settings,

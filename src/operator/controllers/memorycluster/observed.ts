@@ -323,6 +323,7 @@ export interface Observed {
   /** True if NetworkPolicies that the operator did not create restrict the egress of the members. */
   readonly isEgressRestricted: boolean;
   readonly acl: ObservedAcl;
+  readonly passwords: readonly GeneratedPassword[];
   readonly tokenKeys: ObservedTokenKeys;
   /** Each is null if the cluster uses no object of that kind. */
   readonly groups: {
@@ -341,6 +342,21 @@ export interface Observed {
   readonly othersCalm: boolean;
   /** The objects that act() could not write. */
   readonly applyErrors: readonly ApplyError[];
+}
+
+/** The generated password of one user. At most one of `next` and `previous` is set. */
+export interface GeneratedPassword {
+  readonly user: string;
+  /** The UID of the User; '' if it is unknown, because the password was recovered or its Secret was restored. */
+  readonly uid: string;
+  /** The password in the connection Secret. */
+  readonly current: string;
+  /** A new password, which is not published until the members accept it. */
+  readonly next?: string;
+  /** The password before the last rotation. It stays valid until it is revoked. */
+  readonly previous?: string;
+  /** The token of the last `rotate-password` command. */
+  readonly token?: string;
 }
 
 /** Why a member is not running, as Kubernetes reports it. */

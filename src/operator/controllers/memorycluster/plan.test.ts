@@ -27,10 +27,10 @@ test('a new cluster gets its CAs and settings first, and no claim or pod before 
     'make-ca peer',
     'make-ca client',
     'store-settings 1',
+    'apply NetworkPolicy shop',
     'apply Service shop',
     'apply Service shop-nodes',
     'apply Service shop-primary',
-    'apply NetworkPolicy shop',
     'apply ServiceAccount shop',
     'apply PodDisruptionBudget shop-0001',
   ]);

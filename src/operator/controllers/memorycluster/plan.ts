@@ -34,8 +34,10 @@ import { planOperations } from './rollout/requested-operations.ts';
 import { planRollout, roleActions } from './rollout/rollout.ts';
 import { planUpgrade, upgradeStateOf } from './rollout/upgrade.ts';
 import { refusalOf } from './safety/steps.ts';
+import { accessActions } from './security/access.ts';
 import { planRotation, rotationEvents } from './security/ca-rotation.ts';
 import { certificateActions } from './security/certificate-plan.ts';
+import { planPasswords } from './security/passwords.ts';
 import { factsOf, spreadOf } from './status/conditions.ts';
 import { isOrdinary } from './status/ordinary-reasons.ts';
 import { report, reportUnreadable } from './status/report.ts';
@@ -87,6 +89,7 @@ export function plan(observed: Observed, now: string): Plan {
     };
   }
   const settings = planSettings(view);
+  const passwords = planPasswords(view);
   const operations = planOperations(view);
   const rollout = planRollout(view, operations.restarts, now);
   const upgrade = planUpgrade(view, rollout, now);
@@ -100,6 +103,7 @@ export function plan(observed: Observed, now: string): Plan {
       view,
       facts: factsOf(view, settings),
       settings,
+      passwords,
       operations,
       rollout,
       spread: spreadOf(view),
@@ -120,6 +124,7 @@ export function plan(observed: Observed, now: string): Plan {
     events.push({ type: 'Normal', reason: 'ImageChanged', action: 'Rollout', note });
   }
   const { context } = view;
+  const access = [...passwords.actions, ...settings.actions, ...accessActions(view, settings)];
   const deleting =
     observed.object.metadata.deletionTimestamp !== undefined &&
     (heldBy === null || heldBy === 'archive');
@@ -128,7 +133,8 @@ export function plan(observed: Observed, now: string): Plan {
     const isPolling = view.intent.waits || heldBy === 'snapshot' || heldBy === 'archive';
     const requeueAfterMs = isPolling ? MIN_IDLE_MS : requeueAfter(view, status);
     // Members fail over by themselves, and the primary Service must follow them.
-    const actions = inPhases([...deletion.actions, ...roleActions(view)]);
+    const ofUsers = deleting || view.intent.waits || observed.settings === null ? [] : access;
+    const actions = inPhases([...deletion.actions, ...roleActions(view), ...ofUsers]);
     return { actions, status, events: reported, context, requeueAfterMs, finalizers, upgradeState };
   }
   const gone = goneVolumes(view, now);
@@ -138,7 +144,7 @@ export function plan(observed: Observed, now: string): Plan {
     ...gone.map(replacementOf),
     ...volumes.actions,
     ...certificateActions(view, rotation, now),
-    ...settings.actions,
+    ...access,
     ...objectActions(view, rollout.scheduling, now),
     ...rollout.scheduling.actions,
     ...restoreActions(observed, view.restoration, now),

@@ -5,8 +5,6 @@ import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import { type ClusterView, isHealthy } from '#operator/controllers/memorycluster/cluster-view.ts';
 import { isAddressPropagating } from '#operator/controllers/memorycluster/membership/addresses.ts';
 import type { RolloutPlan } from '#operator/controllers/memorycluster/rollout/rollout-plan.ts';
-import type { Manifest } from '#control/resources/manifest.ts';
-import { encoded } from '#control/resources/secrets.ts';
 import { externalService } from './services.ts';
 
 /** Addresses that are requested together become usable at different times, so a switchover waits this long. */
@@ -20,15 +18,6 @@ export function externalActions(
 ): readonly Action[] {
   const isRollingOut = rollout.actions.length > 0;
   return [...serviceActions(view), ...(isRollingOut ? [] : switchovers(view, now))];
-}
-
-/** Adds the external endpoint to the connection Secret. */
-export function withExternalEndpoint({ external }: ClusterView, secret: Manifest): Manifest {
-  if (external?.endpoint === undefined) return secret;
-  const { host, port } = external.endpoint;
-  const externalUri = `rediss://${host.includes(':') ? `[${host}]` : host}:${port}`;
-  const keys = encoded({ externalHost: host, externalPort: String(port), externalUri });
-  return { ...secret, data: { ...(secret['data'] as object), ...keys } };
 }
 
 /** Applies the desired Services and deletes all other external Services of the cluster. */

@@ -129,7 +129,7 @@ test('security groups add to access.from, and an empty one allows no client', ()
 });
 
 test.each([
-  [{}, 'all'],
+  [{}, [{ podSelector: {} }]],
   [{ access: { from: [] } }, 'none'],
   [{ access: { from: [JOBS] } }, [JOBS]],
   [{ securityGroupIds: ['web'] }, [WEB]],

@@ -101,6 +101,7 @@ function addressOf({ observed }: ClusterView, member: string): string {
   const pod = observed.members.get(member)?.pod ?? null;
   return pod === null || pod.deleting ? '' : pod.ip;
 }
+import { aclWithPasswords } from '#operator/controllers/memorycluster/security/passwords.ts';
 
 export interface SettingsPlan {
   readonly actions: readonly Action[];
@@ -113,13 +114,16 @@ export function planSettings(view: ClusterView): SettingsPlan {
   const { observed, shards } = view;
   const { signer } = observed.tokenKeys;
   const { namespace, name: clusterName } = view.context;
+  const { spec } = view.context;
+  // A revocation applies to a paused cluster too, but its other settings stay.
+  const frozen = spec.paused ? observed.settings : null;
   const { settings, changed } = settingsFor(
-    observed.acl,
-    withLogRetention(effectiveParameters(view.context.spec.parameters), view.context.spec, shards),
+    aclWithPasswords(observed),
+    frozen?.parameters ?? withLogRetention(effectiveParameters(spec.parameters), spec, shards),
     observed.settings,
     shards,
     signer && { ...signer, audience: tokenAudience(namespace, clusterName), clusterName },
-    view.intent.captures,
+    frozen === null ? view.intent.captures : (frozen.captures ?? []),
   );
   const applied = appliedRevision(view.settled, observed.previous);
   if (changed) {

@@ -158,7 +158,7 @@ function olderBackupJob({ observed }: ClusterView, { since }: ObservedCa): strin
  * The overlap takes at most half of the time that the old CA has left.
  */
 function overlapMs({ context }: ClusterView, ca: ObservedCa, loadedMs: number): number {
-  const { clientAuth, caOverlapSeconds } = context.spec.tls;
+  const { clientAuth = 'None', caOverlapSeconds } = context.spec.tls;
   if (ca.phase === 'dropping' || (ca.phase === 'switching' && clientAuth === 'None')) return 0;
   const wantedMs = Math.max(caOverlapSeconds * 1000, ca.token === '' ? AUTOMATIC_OVERLAP_MS : 0);
   return Math.min(wantedMs, (Date.parse(ca.oldestNotAfter) - loadedMs) / 2);

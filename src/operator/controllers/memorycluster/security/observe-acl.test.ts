@@ -34,6 +34,8 @@ test('a user counts as deleted only if the API server confirms it, not if it is 
   expect(await observeAcl(env, 'app', 'my-acl', kept)).toEqual({
     state: 'missing',
     name: 'my-acl',
-    users: [{ name: 'there', uid: 'u1', setting: { ...setting, name: 'there' } }],
+    users: [
+      { name: 'there', uid: 'u1', setting: { ...setting, name: 'there', passwordSources: [] } },
+    ],
   });
 });

@@ -1,13 +1,44 @@
 /** Observes the users of a cluster's ACL, from the caches and the users' Secrets. */
 import type { Settings } from '#protocol/admin/wire.ts';
-import { OPEN_ACCESS } from '#api/acl.ts';
+import { aclNameOf, GENERATED_PASSWORD, OPEN_ACCESS } from '#api/acl.ts';
+import type { MemoryCluster } from '#api/kinds.ts';
+import type { Parsed } from '#api/schema/parse.ts';
 import { isNotFound } from '#kube/errors.ts';
 import type { KubeObject } from '#kube/object.ts';
 import { parsed } from '#operator/controllers/context.ts';
 import type { ControllerEnv } from '#operator/controllers/context.ts';
 import { observeUser } from '#operator/controllers/user/observe.ts';
-import { keptUserNames } from '#control/topology/settings.ts';
+import { admittedUser } from '#control/access/evaluate-user.ts';
+import { GENERATED } from '#control/access/requested-user.ts';
+import { isOpenToAll, keptUserNames } from '#control/topology/settings.ts';
 import type { ObservedAcl, AdmittedUser } from '#control/topology/settings.ts';
+
+/** The only user of the built-in ACL. No User object has its uid. */
+const GENERATED_USER: AdmittedUser = {
+  name: 'default',
+  uid: GENERATED_PASSWORD,
+  setting: {
+    name: 'default',
+    on: true,
+    passwordSha256: [],
+    noPassword: false,
+    accessString: 'on ~* &* +@all',
+    missingSources: [GENERATED],
+  },
+};
+
+/** Returns the cluster with its effective ACL in `spec.aclName`. */
+export function withAclName(
+  cluster: Parsed<MemoryCluster>,
+  kept: Settings | null,
+): Parsed<MemoryCluster> {
+  if (!cluster.ok || cluster.value.spec.aclName !== '') return cluster;
+  const reported = aclNameOf(cluster.value);
+  // The status is written after the settings, so it can still report open access when the members require a login.
+  const isOutdated = reported === OPEN_ACCESS && kept !== null && !isOpenToAll(kept);
+  const spec = { ...cluster.value.spec, aclName: isOutdated ? GENERATED_PASSWORD : reported };
+  return { ...cluster, value: { ...cluster.value, spec } };
+}
 
 /** @param kept the most recently stored settings */
 export async function observeAcl(
@@ -16,9 +47,12 @@ export async function observeAcl(
   name: string,
   kept: Settings | null,
 ): Promise<ObservedAcl> {
-  if (name === OPEN_ACCESS || name === '') return { state: 'open' };
+  if (name === OPEN_ACCESS) return { state: 'open' };
+  if (name === GENERATED_PASSWORD) return { state: 'found', name, users: [GENERATED_USER] };
   const keptNames = keptUserNames(kept);
   const named = userNamesOf(env.caches.ACL.get(`${namespace}/${name}`));
+  if (named === null && kept?.users.some(({ uid }) => uid === GENERATED_USER.uid) === true)
+    return { state: 'missing', name, users: [GENERATED_USER] };
   const users: AdmittedUser[] = [];
   for (const userName of named ?? keptNames) {
     const user =
@@ -26,8 +60,7 @@ export async function observeAcl(
       // The cache may be stale, for example on a new leader. Ask the API server before locking a user out.
       (keptNames.includes(userName) ? await readUser(env, namespace, userName) : undefined);
     if (user === undefined || user.metadata.deletionTimestamp !== undefined) continue;
-    const { setting } = await observeUser(env, user);
-    users.push({ name: userName, uid: user.metadata.uid ?? '', setting });
+    users.push(admittedUser(user.metadata, await observeUser(env, user)));
   }
   return { state: named === null ? 'missing' : 'found', name, users };
 }

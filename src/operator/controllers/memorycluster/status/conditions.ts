@@ -52,6 +52,7 @@ import { backupHealth } from '#operator/controllers/memorycluster/backups/snapsh
 import type { UpgradePlan } from '#operator/controllers/memorycluster/rollout/upgrade.ts';
 import { externalReady } from '#operator/controllers/memorycluster/external/status.ts';
 import type { RotationPlan } from '#operator/controllers/memorycluster/security/ca-rotation.ts';
+import type { PasswordPlan } from '#operator/controllers/memorycluster/security/passwords.ts';
 import { parameterGroupSynced } from '#operator/controllers/memorycluster/groups/status.ts';
 import { memberZoneSpread } from '#operator/controllers/memorycluster/membership/placement.ts';
 import { describeLoss } from '#operator/controllers/memorycluster/membership/recovery.ts';
@@ -67,6 +68,7 @@ export interface Findings {
   readonly view: ClusterView;
   readonly facts: ClusterFacts;
   readonly settings: SettingsPlan;
+  readonly passwords: PasswordPlan;
   readonly operations: OperationsPlan;
   readonly rollout: RolloutPlan;
   readonly spread: SpreadResult;

@@ -36,6 +36,7 @@ import { shardStatus } from '#control/status/shards.ts';
 import { reportCertificates } from './certificates.ts';
 import { evaluateConditions, ready, unreadable } from './conditions.ts';
 import type { Findings } from './conditions.ts';
+import { admitsAnySource } from '#operator/controllers/memorycluster/security/access.ts';
 
 /** @param now RFC 3339 */
 export function reportUnreadable(observed: Observed, now: string): MemoryClusterStatus {
@@ -79,7 +80,8 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
     ...(primary === undefined ? {} : { primaryEndpoint: { address: primary, port: spec.port } }),
     ...externalEndpoint(view.external?.endpoint),
     connectionSecretName: connectionSecretName(context.name),
-    reachableFrom: reachableFrom(context),
+    binding: { name: connectionSecretName(context.name) },
+    reachableFrom: reachableFrom(context, admitsAnySource(view, settings)),
     ...(intent.waits ? {} : { effective: effective(findings) }),
     availabilityMode: spread.availabilityMode,
     ready: `${view.shards.filter((shard) => shard.serves).length}/${view.shards.length}`,
@@ -121,13 +123,14 @@ function inactive({ observed: { groups }, context: { spec } }: ClusterView): rea
 }
 
 function commandsRun(
-  { view, operations, upgrade, rotation, following }: Findings,
+  { view, operations, upgrade, rotation, passwords, following }: Findings,
   time: string,
 ): MemoryClusterStatus['commands'] {
   const before = view.observed.previous?.commands ?? [];
   const ended = [
     ...operations.ended,
     ...rotation.ended,
+    ...passwords.ended,
     ...endedCommands(view.observed, view.shards),
     ...following.ended.map(({ refusal, ...command }) => ({
       ...command,

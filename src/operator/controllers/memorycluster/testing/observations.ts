@@ -45,7 +45,7 @@ function clusterObject(input: ClusterInput): KubeObject {
       generation: input.generation ?? 1,
       ...(input.annotations === undefined ? {} : { annotations: input.annotations }),
     },
-    spec: { numShards: 1, ...input.spec },
+    spec: { numShards: 1, aclName: 'open-access', ...input.spec },
     ...(input.status === undefined ? {} : { status: input.status }),
   };
 }
@@ -108,6 +108,7 @@ export function created(input: ClusterInput = {}): Observed {
     zones: ['zone-a', 'zone-b', 'zone-c'],
     isEgressRestricted: false,
     acl: { state: 'open' },
+    passwords: [],
     tokenKeys: { signer: null, error: '' },
     groups: { parameters: null, subnets: null },
     settings: null,
@@ -419,6 +420,7 @@ export function summarizeActions({ actions }: Plan): readonly string[] {
         return `${action.type} ${action.name}`;
       case 'delete-unbound-claim':
         return `${action.type} ${action.claim.metadata.name}`;
+      case 'store-passwords':
       case 'repair-metadata':
       case 'create-placeholders':
       case 'start-backup-job':
