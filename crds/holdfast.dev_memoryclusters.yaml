@@ -344,10 +344,13 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: The Secret with the encryption keys.
+                          description: The Secret with the encryption keys. Backups use them too, unless backups.encryption is set.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        plaintext:
+                          description: If true and secretName is unset, a new cluster may store the data of an encrypted backup or archive on unencrypted volumes.
+                          type: boolean
                   default: {}
                 maxConnections:
                   description: The maximum number of client connections to each data member; 10000 if omitted. A member accepts fewer if it lacks the memory. A change restarts the members one at a time.
@@ -532,10 +535,13 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.
+                          description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it. If unset, a backup uses the key of its cluster, and a copy uses the key of the original.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        plaintext:
+                          description: If true and secretName is unset, the backup is not encrypted even if its source is.
+                          type: boolean
                 backupCopies:
                   description: A second location for a copy of each automatic snapshot, such as a bucket in another region. If unset, no copies are made.
                   type: object
@@ -701,10 +707,13 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.
+                          description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it. If unset, a backup uses the key of its cluster, and a copy uses the key of the original.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        plaintext:
+                          description: If true and secretName is unset, the backup is not encrypted even if its source is.
+                          type: boolean
                 backupPods:
                   description: Settings for the pods that create, copy, verify, export, delete and restore backups, and for the archiver and the replicator. A change restarts no member.
                   type: object
@@ -1124,10 +1133,13 @@ spec:
                           type: object
                           properties:
                             secretName:
-                              description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.
+                              description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it. If unset, a backup uses the key of its cluster, and a copy uses the key of the original.
                               type: string
                               maxLength: 253
                               pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            plaintext:
+                              description: If true and secretName is unset, the backup is not encrypted even if its source is.
+                              type: boolean
                     manifest:
                       description: The path of the manifest within the backup location, as shown in status.manifest of the Snapshot. It can also be an RDB file, which may be compressed with gzip or zstd, or a folder of RDB files with a trailing slash.
                       type: string
@@ -1422,10 +1434,13 @@ spec:
                               type: object
                               properties:
                                 secretName:
-                                  description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.
+                                  description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it. If unset, a backup uses the key of its cluster, and a copy uses the key of the original.
                                   type: string
                                   maxLength: 253
                                   pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                                plaintext:
+                                  description: If true and secretName is unset, the backup is not encrypted even if its source is.
+                                  type: boolean
                 autoscaling:
                   description: Adds shards when the data exceeds 70% of the total maxmemory. numShards is then the minimum, and must be at least 2.
                   type: object
@@ -2107,6 +2122,9 @@ spec:
                 - rule: "(has(self.tls) && has(self.tls.clientAuth) ? self.tls.clientAuth : '') != '' || (has(oldSelf.tls) && has(oldSelf.tls.clientAuth) ? oldSelf.tls.clientAuth : '') != 'Required'"
                   message: tls.clientAuth is Required and cannot be removed; None admits clients without a certificate
                   fieldPath: .tls.clientAuth
+                - rule: "(has(oldSelf.backups) && has(oldSelf.backups.encryption) && has(oldSelf.backups.encryption.secretName) ? oldSelf.backups.encryption.secretName : '') == '' || (has(self.backups) && has(self.backups.encryption) && has(self.backups.encryption.secretName) ? self.backups.encryption.secretName : '') != '' || (has(self.storage) && has(self.storage.encryption) && has(self.storage.encryption.secretName) ? self.storage.encryption.secretName : '') != '' || self.?backups.?encryption.?plaintext.orValue(false)"
+                  message: backups.encryption cannot be removed; to store later backups unencrypted, set backups.encryption.plaintext to true
+                  fieldPath: .backups
             status:
               description: The observed state of the cluster.
               type: object
@@ -3123,10 +3141,13 @@ spec:
                           type: object
                           properties:
                             secretName:
-                              description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.
+                              description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it. If unset, a backup uses the key of its cluster, and a copy uses the key of the original.
                               type: string
                               maxLength: 253
                               pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            plaintext:
+                              description: If true and secretName is unset, the backup is not encrypted even if its source is.
+                              type: boolean
                     backups:
                       description: The location of the temporary backup that is replayed from an archive. Unset once that backup is removed.
                       type: object
@@ -3292,10 +3313,13 @@ spec:
                           type: object
                           properties:
                             secretName:
-                              description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.
+                              description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it. If unset, a backup uses the key of its cluster, and a copy uses the key of the original.
                               type: string
                               maxLength: 253
                               pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                            plaintext:
+                              description: If true and secretName is unset, the backup is not encrypted even if its source is.
+                              type: boolean
                     leftOut:
                       description: Data that the cluster does not keep, such as the data of Redis modules.
                       type: array

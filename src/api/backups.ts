@@ -128,7 +128,11 @@ const azure = object('Stores backups in a container of Azure Blob Storage.', {
 const encryption = present(
   object('Encrypts the backup before it leaves the cluster.', {
     secretName: objectName(
-      'The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.',
+      'The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it. ' +
+        'If unset, a backup uses the key of its cluster, and a copy uses the key of the original.',
+    ),
+    plaintext: flag(
+      'If true and secretName is unset, the backup is not encrypted even if its source is.',
     ),
   }),
 );
@@ -178,6 +182,37 @@ export function bucketOf(location: BackupLocation): BucketAccess | undefined {
 /** Returns whether backups are encrypted before they are sent to the location. */
 export function isEncrypted({ encryption }: BackupLocation): boolean {
   return encryption.secretName !== '';
+}
+
+export type Encryption = BackupLocation['encryption'];
+
+/** Returns whether the field names a key or asks for plaintext. */
+export function isChosen({ secretName, plaintext }: Encryption): boolean {
+  return secretName !== '' || plaintext === true;
+}
+
+/** Gives a location that makes no choice of its own the key of `source`, so that no omission decrypts data. */
+export function withKeyOf(
+  source: { readonly encryption: Encryption },
+  location: BackupLocation,
+): BackupLocation {
+  if (isChosen(location.encryption)) return location;
+  return { ...location, encryption: { secretName: source.encryption.secretName } };
+}
+
+/** Returns where a Snapshot stores its backup. It takes the place and the key from its cluster unless it sets them. */
+export function snapshotLocation(own: BackupLocation, ofCluster: BackupLocation): BackupLocation {
+  return withKeyOf(
+    ofCluster,
+    hasLocation(own) ? own : { ...ofCluster, encryption: own.encryption },
+  );
+}
+
+/** Returns why a new cluster with this `storage` must not get the data of an encrypted backup or archive, or ''. */
+export function whyNotPlaintext({ encryption }: { readonly encryption: Encryption }): string {
+  return isChosen(encryption)
+    ? ''
+    : 'the source of the data is encrypted, but the volumes would not be: set storage.encryption.secretName, or set storage.encryption.plaintext to true';
 }
 
 /** Formats the location for messages and status. */

@@ -1,5 +1,5 @@
-/** Applies the operator's default backup location to clusters that do not set their own. */
-import { isEncrypted, hasLocation } from './backups.ts';
+/** Applies the operator's default backup location, and the key of the volumes, to clusters that do not set their own. */
+import { hasLocation, withKeyOf } from './backups.ts';
 import type { BackupLocation } from './backups.ts';
 import { API_VERSION } from './kinds.ts';
 import type { MemoryCluster } from './kinds.ts';
@@ -17,16 +17,26 @@ export function parseDefaultLocation(backups: unknown): Parsed<BackupLocation | 
 }
 
 /**
- * Returns the cluster with `location` as its backup location, unless it has one. The cluster's encryption key is kept.
+ * Returns the cluster with `location` as its backup location, unless it has one. The backups use the first key among
+ * those of `spec.backups`, of `location` and of the volumes.
  */
 export function withDefaultLocation(
   cluster: Parsed<MemoryCluster>,
   location: BackupLocation | null,
 ): Parsed<MemoryCluster> {
-  if (!cluster.ok || location === null) return cluster;
+  if (!cluster.ok) return cluster;
   const { spec } = cluster.value;
-  if (hasLocation(spec.backups)) return cluster;
-  const { encryption } = isEncrypted(spec.backups) ? spec.backups : location;
-  const backups = { ...location, encryption };
+  const backups = effectiveLocation(spec, location);
   return { ok: true, value: { ...cluster.value, spec: { ...spec, backups } } };
+}
+
+export function effectiveLocation(
+  { backups, storage }: MemoryCluster['spec'],
+  fallback: BackupLocation | null,
+): BackupLocation {
+  const isOwn = fallback === null || hasLocation(backups);
+  const location = isOwn
+    ? backups
+    : withKeyOf(fallback, { ...fallback, encryption: backups.encryption });
+  return withKeyOf(storage, location);
 }

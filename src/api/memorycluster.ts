@@ -250,7 +250,12 @@ const durabilityFields = {
       ),
       encryption: present(
         object('Encryption of log and snapshot files. Cannot be changed once set.', {
-          secretName: objectName('The Secret with the encryption keys.'),
+          secretName: objectName(
+            'The Secret with the encryption keys. Backups use them too, unless backups.encryption is set.',
+          ),
+          plaintext: flag(
+            'If true and secretName is unset, a new cluster may store the data of an encrypted backup or archive on unencrypted volumes.',
+          ),
         }),
       ),
     }),

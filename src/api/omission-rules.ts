@@ -1,7 +1,8 @@
 /**
- * Rejects an update of a MemoryCluster that would widen access by omitting a field, because `kubectl apply` removes
+ * Rejects an update of a MemoryCluster that would lower its protection by omitting a field, because `kubectl apply` removes
  * the fields that a manifest lacks. Each message names the explicit value that has the same effect.
  */
+import { isChosen, isEncrypted } from './backups.ts';
 import type { MemoryClusterSpec } from './memorycluster.ts';
 import { orEmpty, type Rule, transition } from './schema/rules.ts';
 
@@ -26,6 +27,8 @@ function restrictsSourcesCel(spec: string): string {
 }
 
 const CLIENT_AUTH = ['tls', 'clientAuth'];
+const BACKUP_KEY = ['backups', 'encryption', 'secretName'];
+const STORAGE_KEY = ['storage', 'encryption', 'secretName'];
 
 export const omissionRules: readonly Rule<MemoryClusterSpec>[] = [
   transition({
@@ -57,5 +60,19 @@ export const omissionRules: readonly Rule<MemoryClusterSpec>[] = [
     message:
       'tls.clientAuth is Required and cannot be removed; None admits clients without a certificate',
     check: (self, old) => self.tls.clientAuth !== undefined || old.tls.clientAuth !== 'Required',
+  }),
+  transition({
+    id: 'S40',
+    name: 'BackupKeyStays',
+    field: 'backups',
+    cel:
+      `${orEmpty('oldSelf', BACKUP_KEY)} == '' || ${orEmpty('self', BACKUP_KEY)} != '' || ${orEmpty('self', STORAGE_KEY)} != '' || ` +
+      'self.?backups.?encryption.?plaintext.orValue(false)',
+    message:
+      'backups.encryption cannot be removed; to store later backups unencrypted, set backups.encryption.plaintext to true',
+    check: ({ backups, storage }, old) =>
+      !isEncrypted(old.backups) ||
+      isChosen(backups.encryption) ||
+      storage.encryption.secretName !== '',
   }),
 ];

@@ -7,7 +7,7 @@ import { API_VERSION } from '#api/kinds.ts';
 import { LABELS } from '#api/names.ts';
 import type { TargetFields } from '#api/point-in-time.ts';
 import { describeErrors, parseManifest } from '#api/schema/parse.ts';
-import { type KubeObject, listAt, stringAt } from '#kube/object.ts';
+import { fieldAt, isRecord, type KubeObject, listAt, stringAt } from '#kube/object.ts';
 import { inheritance } from '#management/model/inheritance.ts';
 import { whyNotRestorable } from '#management/model/progress.ts';
 import { ManagementError } from './errors.ts';
@@ -29,6 +29,8 @@ interface Origin {
   /** The part of its spec that is known without the cluster. */
   readonly spec: object;
   readonly restoreFrom: object;
+  /** The Secret with the key of its backup; '' if the backup is not encrypted, and null if that is unknown. */
+  readonly keySecret: string | null;
 }
 
 export interface RestoreRequest {
@@ -84,6 +86,7 @@ function snapshotOrigin(snapshot: KubeObject): Origin {
     clusterId,
     spec: { numShards: listAt(snapshot, 'status', 'shards').length },
     restoreFrom: { snapshotName: snapshot.metadata.name },
+    keySecret: stringAt(snapshot, 'status', 'backups', 'encryption', 'secretName'),
   };
 }
 
@@ -92,7 +95,7 @@ function archiveOrigin(source: PastState, clusters: readonly KubeObject[]): Orig
   const name = source.clusterName;
   const current = clusters.find(({ metadata }) => metadata.name === name);
   const clusterId = source.clusterId || stringAt(current, 'status', 'clusterId');
-  return { name, clusterId, spec: {}, restoreFrom: { ...source, clusterId } };
+  return { name, clusterId, spec: {}, restoreFrom: { ...source, clusterId }, keySecret: null };
 }
 
 async function findSnapshot({ client, namespace }: Objects, name: string): Promise<KubeObject> {
@@ -120,7 +123,7 @@ async function findSnapshot({ client, namespace }: Objects, name: string): Promi
 /** Returns the spec that the overrides are applied to, and a phrase that describes its origin. */
 async function baseSpec(
   kube: Objects,
-  { name: origin, clusterId, spec: knownSpec }: Origin,
+  { name: origin, clusterId, spec: knownSpec, keySecret }: Origin,
   clusters: readonly KubeObject[],
   { like, aclName, numShards }: RestoreRequest,
 ): Promise<{ readonly spec: object; readonly note: string }> {
@@ -137,7 +140,11 @@ async function baseSpec(
     const { spec, leftOut } = inheritance(model['spec'], replaced);
     const without = leftOut.length === 0 ? '' : `, without ${leftOut.join(', ')}`;
     return {
-      spec: { ...spec, aclName: aclNameOf(model) },
+      spec: {
+        ...spec,
+        aclName: aclNameOf(model),
+        ...volumesLike(spec, like === undefined, keySecret),
+      },
       note: `the spec of ${model.metadata.name}${without}`,
     };
   }
@@ -152,9 +159,21 @@ async function baseSpec(
     );
   }
   return {
-    spec: knownSpec,
-    note: `the default spec because ${origin} no longer exists: default memory and volume sizes, cluster mode, no data tiering, no encryption at rest, no nightly backups`,
+    spec: { ...knownSpec, ...volumesLike({}, false, keySecret) },
+    note: `the default spec because ${origin} no longer exists: default memory and volume sizes, cluster mode, no data tiering, no nightly backups`,
   };
+}
+
+/**
+ * Returns the `storage` that the operator needs for an encrypted backup. The volumes stay unencrypted if those of the
+ * source are, and otherwise use the backup's key.
+ */
+function volumesLike(spec: object, isOfSource: boolean, keySecret: string | null): object {
+  const storage = fieldAt(spec, 'storage');
+  const hasKey = stringAt(storage, 'encryption', 'secretName') !== '';
+  if (hasKey || keySecret === '' || (keySecret === null && !isOfSource)) return {};
+  const encryption = isOfSource ? { plaintext: true } : { secretName: keySecret };
+  return { storage: { ...(isRecord(storage) && storage), encryption } };
 }
 
 /** The store of local mode ignores the selector, but it has no claims. */

@@ -73,7 +73,10 @@ describe.skipIf(VERSITY === undefined)(
     const encryptionKeyFile = join(folder, 'key');
     const objects = join(bucketIn(folder).folder, 'backups');
     const restored = join(folder, 'restored');
-    const manifest = writeManifest(folder, 'again', { numReplicasPerShard: 0 });
+    const manifest = writeManifest(folder, 'again', {
+      numReplicasPerShard: 0,
+      storage: { encryption: { plaintext: true } },
+    });
     const newCluster = ['shop', manifest, '--data', restored, '--key-file', encryptionKeyFile];
     let run: FaultRun;
     let recording: Recording;

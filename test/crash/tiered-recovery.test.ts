@@ -180,7 +180,12 @@ describe('a cluster with data tiering', { timeout: TIMEOUT_MS }, () => {
 
   test('is restored to a past time, and the replay leaves no file', async () => {
     const data = join(folder, 'past');
-    const past = writeManifest(folder, 'past', TIERED, SECRETS);
+    const past = writeManifest(
+      folder,
+      'past',
+      { ...TIERED, storage: { encryption: { plaintext: true } } },
+      SECRETS,
+    );
     const { port } = await serveRestored(
       archive,
       'east',

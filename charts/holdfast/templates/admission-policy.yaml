@@ -28,6 +28,13 @@ spec:
     messageExpression: >-
       'MemoryCluster ' + oldObject.metadata.name + ' needs its members for the final snapshot: ' +
       'delete it with --cascade=background, or clear spec.finalSnapshotName first'
+  - expression: >-
+      oldObject.?spec.?finalSnapshotName.orValue('') == '' || has(oldObject.metadata.deletionTimestamp) ||
+      'holdfast.dev/final-snapshot' in oldObject.metadata.?finalizers.orValue([])
+    reason: Forbidden
+    messageExpression: >-
+      'the operator has not yet seen spec.finalSnapshotName of MemoryCluster ' + oldObject.metadata.name +
+      ', so the deletion would skip the final snapshot: try again, or clear the field first'
 ---
 # The next two policies run once for each MemoryCluster in the request's namespace. They ignore errors: otherwise a
 # missing CRD would block the deletion of every namespace.
@@ -91,6 +98,12 @@ spec:
     messageExpression: >-
       'the namespace contains MemoryCluster ' + params.metadata.name +
       ', which has deletion protection: set spec.deletionProtection to false first'
+  # Kubernetes starts no backup job in a namespace that is being deleted.
+  - expression: params.?spec.?finalSnapshotName.orValue('') == ''
+    reason: Forbidden
+    messageExpression: >-
+      'the namespace contains MemoryCluster ' + params.metadata.name +
+      ', which asks for a final snapshot: delete the cluster first, or clear spec.finalSnapshotName'
 {{- range list "clusters" "claims" "namespaces" }}
 ---
 apiVersion: admissionregistration.k8s.io/v1

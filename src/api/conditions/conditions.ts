@@ -8,6 +8,7 @@ import { SCALING_LIMITED, SCALING_REFUSALS } from './scaling.ts';
 import { BACKUP_HEALTHY } from './backups.ts';
 import { CAPTURES_HEALTHY } from './captures.ts';
 import { CLOCK_SKEWED, NODES_DOWN } from './machines.ts';
+import { ENCRYPTION_REFUSALS } from './encryption.ts';
 import { FOLLOWING } from './following.ts';
 import { TLS_READY } from './tls.ts';
 import { EXTERNAL_READY } from './external.ts';
@@ -67,8 +68,6 @@ const NOT_ACCEPTED = [
   'The spec has a rejected field. A new cluster is not created, and a running one keeps the previous value.',
   'Fix the error in the `Accepted` condition.',
 ] as const;
-const ENCRYPTION_KEY_LINES = 'one line for each key, with a key ID and 64 hexadecimal digits';
-
 export const CLUSTER_CONDITIONS = {
   Accepted: {
     meaning:
@@ -120,14 +119,7 @@ export const CLUSTER_CONDITIONS = {
         'Changing this field is not supported yet.',
         'Set it back to the value in the message.',
       ],
-      SecretNotFound: [
-        'The Secret named in `storage.encryption` does not exist.',
-        `Create the Secret. Its entry \`key\` must contain ${ENCRYPTION_KEY_LINES}.`,
-      ],
-      SecretInvalid: [
-        'The Secret named in `storage.encryption` has no valid key.',
-        `Correct the Secret. Its entry \`key\` must contain ${ENCRYPTION_KEY_LINES}.`,
-      ],
+      ...ENCRYPTION_REFUSALS,
       SnapshotNotReady: [
         'The Snapshot named in `snapshotName` does not exist or is not complete. A new cluster waits for it.',
         'Create or fix the Snapshot. To restore a backup that has no Snapshot, create the cluster again with `restoreFrom`.',

@@ -1,5 +1,5 @@
 /** Declares `spec.follow`, the database that a cluster replicates until it is promoted. */
-import { backupLocation, hasLocation, isEncrypted } from '#api/backups.ts';
+import { backupLocation, hasLocation, isChosen } from '#api/backups.ts';
 import type { BackupLocation } from '#api/backups.ts';
 import { CLUSTER_ID, objectName, USER_NAME } from '#api/schema/blocks.ts';
 import { defaulted, flag, integer, object, quantity, required, text } from '#api/schema/schema.ts';
@@ -67,7 +67,7 @@ export type ArchiveSource = ValueOf<typeof archive>;
 /** Returns the location of the source's archive. `own` is `spec.backups` of the following cluster. */
 export function archiveLocation({ backups }: ArchiveSource, own: BackupLocation): BackupLocation {
   if (hasLocation(backups)) return backups;
-  return isEncrypted(backups) ? { ...own, encryption: backups.encryption } : own;
+  return isChosen(backups.encryption) ? { ...own, encryption: backups.encryption } : own;
 }
 
 /** Formats the source for messages and status. */

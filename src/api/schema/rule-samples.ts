@@ -263,6 +263,13 @@ const ruleBroken: readonly RuleSample[] = [
     'S19 ExternalNeedsAuthentication',
     'spec.external',
   ),
+  changed(
+    'the backup key omitted',
+    { backups: { encryption: { secretName: 'key' } } },
+    {},
+    'S40 BackupKeyStays',
+    'spec.backups',
+  ),
   changed('access.from omitted', { access: { from: [] } }, {}, 'S40 PeersStay', 'spec.access.from'),
   changed(
     'security groups omitted',

@@ -22,13 +22,17 @@ interface Channel {
   readonly buffers: readonly Buffer[];
 }
 
+/** The modes of a member's files. The group has access, because the pods that share a volume can have different users. */
+const FILE_MODE = 0o660;
+export const FOLDER_MODE = 0o770;
+
 /** Creates the file and makes its content durable. */
 export async function writeWhole(
   path: string,
   size: ObjectSize,
   content: AsyncIterable<Uint8Array>,
 ): Promise<void> {
-  const file = await open(path, 'wx');
+  const file = await open(path, 'wx', FILE_MODE);
   const expectedBytes = typeof size === 'number' ? size : Infinity;
   const direct = await openDirect(path, constants.O_WRONLY, expectedBytes);
   const { file: bulk, buffers } = direct ?? buffered(file, expectedBytes);

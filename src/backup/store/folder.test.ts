@@ -1,4 +1,4 @@
-import { chmodSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -40,6 +40,12 @@ test('an object can be written, read, listed and removed', async () => {
   await store.remove(['shop/b.json', 'shop/none']);
   expect(await names('shop')).toEqual(['shop/b/1.snapshot']);
   await expect(textOf(store.read('shop/b.json'))).rejects.toMatchObject({ code: 'Missing' });
+});
+
+test('other accounts can neither read an object nor enter its folders', async () => {
+  await store.create('shop/b.json', 1, pieces('x'));
+  const paths = ['backups', 'backups/shop', 'backups/shop/b.json'];
+  expect(paths.map((path) => statSync(join(root, path)).mode & 0o007)).toEqual([0, 0, 0]);
 });
 
 test('a second write to the same name fails and keeps the first object', async () => {

@@ -8,7 +8,7 @@
 import { randomBytes } from 'node:crypto';
 import { link, lstat, mkdir, open, opendir, rename, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { readFrom, writeWhole } from './bulk-file.ts';
+import { FOLDER_MODE, readFrom, writeWhole } from './bulk-file.ts';
 import {
   checkName,
   isObjectName,
@@ -60,7 +60,7 @@ export class FolderStore implements Store {
     const folder = dirname(path);
     const temporary = join(folder, `.holdfast-${randomBytes(8).toString('hex')}.tmp`);
     try {
-      await mkdir(folder, { recursive: true });
+      await mkdir(folder, { recursive: true, mode: FOLDER_MODE });
       try {
         await writeWhole(temporary, size, content);
         await giveName(temporary, path);

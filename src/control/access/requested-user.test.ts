@@ -76,7 +76,10 @@ test('a new user is not applied until all of its parts are valid', () => {
 });
 
 test('settings of 0.3.0 keep their passwords and their revision', () => {
-  const users = BEFORE.users.map(({ passwordSources: _, ...user }) => user);
+  const users = BEFORE.users.map((user) => {
+    const { passwordSources: _, ...released } = user;
+    return released;
+  });
   expect(apply({ ...BEFORE, users }, ALL, { a: OLD })).toEqual(BEFORE);
   expect(apply({ ...BEFORE, users }, ALL, { a: undefined })).toEqual(BEFORE);
 });

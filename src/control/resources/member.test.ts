@@ -95,6 +95,8 @@ test('the claim of a member matches the snapshot', () => {
       "kind": "PersistentVolumeClaim",
       "metadata": {
         "annotations": {
+          "argocd.argoproj.io/compare-options": "IgnoreExtraneous",
+          "argocd.argoproj.io/sync-options": "Prune=false,Delete=false",
           "holdfast.dev/cluster-id": "id-1",
           "holdfast.dev/member-id": "a1b2",
           "holdfast.dev/zone": "zone-a",

@@ -323,6 +323,12 @@ export interface ClaimChoices {
   readonly zone: string;
 }
 
+/** Argo CD can mistake a claim without an owner for one of its own objects, and would then delete it. */
+const ARGO_CD_KEEPS = {
+  'argocd.argoproj.io/sync-options': 'Prune=false,Delete=false',
+  'argocd.argoproj.io/compare-options': 'IgnoreExtraneous',
+};
+
 /** The claim of a member. It outlives the cluster, unless `storage.reclaimPolicy` is Delete. */
 export function memberClaim(context: ClusterContext, choices: ClaimChoices): Manifest {
   const { storage } = context.spec;
@@ -336,6 +342,7 @@ export function memberClaim(context: ClusterContext, choices: ClaimChoices): Man
       labels: { ...clusterLabels(context.name), ...memberLabels(context.name, member) },
       annotations: withoutEmpty({
         [ANNOTATIONS.clusterId]: clusterId,
+        ...ARGO_CD_KEEPS,
         ...notes,
         [ANNOTATIONS.zone]: zone,
       }),

@@ -1,5 +1,5 @@
 /** Builds the job inputs for a Snapshot of a past time, which is replayed from its cluster's archive. Pure. */
-import { hasLocation } from '#api/backups.ts';
+import { hasLocation, isChosen, snapshotLocation } from '#api/backups.ts';
 import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import type { Parsed } from '#api/schema/parse.ts';
 import type { RecoveryTarget } from '#protocol/backup/archive-tasks.ts';
@@ -55,9 +55,13 @@ export function pastTimeJobInput(
           target,
         );
   }
-  const locations = hasLocation(spec.backups)
-    ? { backups: withIdentity(spec.backups, of.serviceAccountName), source: archive }
-    : { backups: archive };
+  const locations =
+    hasLocation(spec.backups) || isChosen(spec.backups.encryption)
+      ? {
+          backups: withIdentity(snapshotLocation(spec.backups, of.backups), of.serviceAccountName),
+          source: archive,
+        }
+      : { backups: archive };
   return (
     identityBlocker(locations) ??
     replayJob(locations, {

@@ -2,7 +2,7 @@
  * Chooses a Snapshot's next task and builds the backup job's input for it. Pure.
  */
 import type { BackupPods } from '#api/backup-pods.ts';
-import { hasLocation } from '#api/backups.ts';
+import { hasLocation, snapshotLocation, withKeyOf } from '#api/backups.ts';
 import type { MemoryCluster, Snapshot } from '#api/kinds.ts';
 import { type BackupTaskKind, LABELS } from '#api/names.ts';
 import { hasTarget } from '#api/point-in-time.ts';
@@ -75,7 +75,7 @@ export function backupJobInput(
   if (!cluster.ok) return notReady('has an invalid spec');
   const { spec: of, status } = cluster.value;
   if (of.suspend) return notReady('is suspended');
-  const backups = hasLocation(spec.backups) ? spec.backups : of.backups;
+  const backups = snapshotLocation(spec.backups, of.backups);
   if (!hasLocation(backups)) {
     const message = 'no backup location: set spec.backups on the Snapshot or the MemoryCluster';
     return { reason: 'NoPlace', message };
@@ -138,7 +138,10 @@ export function copyJobInput(
     return { reason: 'SourceNotReady', message };
   }
   const serviceAccountName = cluster?.ok === true ? cluster.value.spec.serviceAccountName : '';
-  const locations = { backups: withIdentity(spec.backups, serviceAccountName), source: from };
+  const locations = {
+    backups: withIdentity(withKeyOf(from, spec.backups), serviceAccountName),
+    source: from,
+  };
   const task: CopyTask = {
     task: 'copy',
     ...accessTo(locations.backups, 'target'),

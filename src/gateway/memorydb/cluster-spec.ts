@@ -4,7 +4,7 @@
  */
 import { OPEN_ACCESS } from '#api/acl.ts';
 import type * as aws from '@aws-sdk/client-memorydb';
-import { type BackupLocation, hasLocation } from '#api/backups.ts';
+import { type BackupLocation, hasLocation, isEncrypted } from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
 import { invalidCombination, invalidValue } from '#gateway/protocol/fault.ts';
@@ -26,7 +26,7 @@ export async function specOfNewCluster(call: Call, input: CreateRequest): Promis
   const { SubnetGroupName, NumShards } = input;
   const common = await commonFields(call, input, undefined);
   checkLoginHasTls(input.ACLName, input.TLSEnabled);
-  const { numShards, ...source } = await restoreFields(call, input);
+  const { numShards, encryption, ...source } = await restoreFields(call, input);
   const size = volumeSize(call, input.NodeType, '0');
   checkDataTiering(call, input.NodeType, input.DataTiering);
   return {
@@ -38,7 +38,7 @@ export async function specOfNewCluster(call: Call, input: CreateRequest): Promis
     port: input.Port,
     tlsEnabled: input.TLSEnabled,
     autoMinorVersionUpgrade: input.AutoMinorVersionUpgrade,
-    storage: { size, reclaimPolicy: call.backend.reclaimPolicy },
+    storage: { size, reclaimPolicy: call.backend.reclaimPolicy, encryption },
   };
 }
 
@@ -182,13 +182,21 @@ function volumeSize(
 async function restoreFields(
   call: Call,
   { SnapshotName, SnapshotArns = [] }: CreateRequest,
-): Promise<{ numShards?: number | undefined; snapshotName?: string; restoreFrom?: object }> {
+): Promise<{
+  numShards?: number | undefined;
+  snapshotName?: string;
+  restoreFrom?: object;
+  encryption?: object | undefined;
+}> {
   if (SnapshotName !== undefined) {
     if (SnapshotArns.length > 0)
       throw invalidCombination('set either SnapshotName or SnapshotArns');
     const snapshot = await getLive(call, 'Snapshot', SnapshotName);
     if (snapshot.status?.phase === 'failed') throw stateFault(snapshot, 'has failed');
+    const backups = snapshot.status?.backups ?? call.backend.backups;
     return {
+      // The new volumes use the key of an encrypted backup.
+      encryption: backups !== null && isEncrypted(backups) ? backups.encryption : undefined,
       snapshotName: nameOf(snapshot),
       numShards: snapshot.status?.shards.length || undefined,
     };

@@ -67,7 +67,14 @@ export const SNAPSHOT_OPERATIONS = {
     const target =
       input.TargetBucket === undefined
         ? { backups: backupLocation(call, source.status?.backups), deletionPolicy: 'Delete' }
-        : { backups: otherBucket(call, 'TargetBucket', input.TargetBucket), rdb: true };
+        : {
+            // An export is for Redis, which cannot decrypt it.
+            backups: {
+              ...otherBucket(call, 'TargetBucket', input.TargetBucket),
+              encryption: { plaintext: true },
+            },
+            rdb: true,
+          };
     const described = describe(call, source);
     const configuration = { ...described.ClusterConfiguration, DataTiering: described.DataTiering };
     const copy = await create(call, 'Snapshot', {

@@ -3,7 +3,8 @@
  * stored in the local folder `volume.<claim>`.
  */
 import { resolve } from 'node:path';
-import { type BackupLocation, bucketOf, hasLocation } from '#api/backups.ts';
+import { type BackupLocation, bucketOf } from '#api/backups.ts';
+import { effectiveLocation } from '#api/default-location.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import type { Access, StoreLocation } from '#protocol/backup/task.ts';
@@ -29,8 +30,8 @@ export const DEFAULT_BACKUPS: BackupLocation = {
 };
 
 /** Returns the location of a cluster's log archive. */
-export function archiveLocationOf({ backups }: MemoryClusterSpec): BackupLocation {
-  return hasLocation(backups) ? backups : { ...DEFAULT_BACKUPS, encryption: backups.encryption };
+export function archiveLocationOf(spec: MemoryClusterSpec): BackupLocation {
+  return effectiveLocation(spec, DEFAULT_BACKUPS);
 }
 
 /** Returns null if archiving is off. */

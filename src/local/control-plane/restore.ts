@@ -1,6 +1,12 @@
 /** Finds or replays the backup that a new cluster starts from, and runs the jobs that check and restore it. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type BackupLocation, describeLocation, hasLocation } from '#api/backups.ts';
+import {
+  type BackupLocation,
+  describeLocation,
+  hasLocation,
+  isEncrypted,
+  whyNotPlaintext,
+} from '#api/backups.ts';
 import type { MemoryCluster } from '#api/kinds.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { effectiveLimits, restoreLimits } from '#protocol/backup/fit.ts';
@@ -38,6 +44,7 @@ export interface PreparedRestore {
 }
 
 interface Backup {
+  readonly backups: BackupLocation;
   readonly access: (open: OpenLocation<BackupLocation>) => Access;
   readonly manifest: string;
 }
@@ -58,10 +65,12 @@ export async function prepareRestore(
   run: RestoreRun,
 ): Promise<PreparedRestore> {
   const { signal } = run;
-  const { access, manifest } =
+  const { access, manifest, backups } =
     (await replayArchive(context, definition, run)) ??
     (await findBackup(context.store, definition, signal));
-  const { clusterMode, engineVersion, numShards, restoreFrom } = definition.spec;
+  const { clusterMode, engineVersion, numShards, restoreFrom, storage } = definition.spec;
+  const refusal = isEncrypted(backups) ? whyNotPlaintext(storage) : '';
+  if (refusal !== '') throw new Error(refusal);
   const source = {
     manifest,
     clusterMode,
@@ -143,7 +152,7 @@ async function replayArchive(
     },
   );
   if (replayed.type === 'failed') throw new Error(replayed.message);
-  return { access, manifest: replayed.object };
+  return { backups, access, manifest: replayed.object };
 }
 
 async function findBackup(
@@ -154,13 +163,13 @@ async function findBackup(
   const name = originOf(cluster);
   const from = cluster.spec.restoreFrom;
   if (name === '' && from !== undefined)
-    return { access: (open) => open(from.backups), manifest: from.manifest };
+    return { backups: from.backups, access: (open) => open(from.backups), manifest: from.manifest };
   for (;;) {
     const snapshot = store.find('Snapshot', name);
     if (snapshot === undefined) throw new Error(`Snapshot ${name} not found`);
     const { backups, manifest, phase } = snapshot.status ?? {};
     if (backups !== undefined && manifest !== undefined)
-      return { access: (open) => open(backups), manifest };
+      return { backups, access: (open) => open(backups), manifest };
     if (phase === 'failed') throw new Error(`Snapshot ${name} has failed`);
     await sleep(POLL_INTERVAL_MS, undefined, { signal });
   }

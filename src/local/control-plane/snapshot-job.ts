@@ -1,6 +1,6 @@
 /** Runs the backup job of a Snapshot as a child process, and retries it as often as Kubernetes does. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type BackupLocation, hasLocation } from '#api/backups.ts';
+import { type BackupLocation, snapshotLocation } from '#api/backups.ts';
 import type { Snapshot } from '#api/kinds.ts';
 import { MAX_RETRIES } from '#control/resources/backup-job.ts';
 import {
@@ -127,7 +127,7 @@ export class LocalSnapshotJob {
     if (target === null || !this.#context.store.isMirrored(this.#snapshot)) return null;
     return {
       task: { ...task, task: 'replay', target, from: task, backup: '', memoryBytes: 0 },
-      backups: hasLocation(spec.backups) ? spec.backups : backups,
+      backups: snapshotLocation(spec.backups, backups),
       source,
     };
   }

@@ -237,10 +237,13 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.
+                          description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it. If unset, a backup uses the key of its cluster, and a copy uses the key of the original.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        plaintext:
+                          description: If true and secretName is unset, the backup is not encrypted even if its source is.
+                          type: boolean
                 time:
                   description: The past time to restore from the archive, such as 2026-03-01T12:30:00Z, or latest. Cannot be changed, except in a cluster whose restore was refused.
                   type: string
@@ -514,10 +517,13 @@ spec:
                       type: object
                       properties:
                         secretName:
-                          description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it.
+                          description: The Secret with the keys, in the same format as for storage.encryption. The backup cannot be read without it. If unset, a backup uses the key of its cluster, and a copy uses the key of the original.
                           type: string
                           maxLength: 253
                           pattern: ^([a-z0-9]([-a-z0-9.]*[a-z0-9])?)?$
+                        plaintext:
+                          description: If true and secretName is unset, the backup is not encrypted even if its source is.
+                          type: boolean
                 backupPods:
                   description: A copy of spec.backupPods of the cluster, with the defaults from its members. It applies after the cluster is deleted.
                   type: object

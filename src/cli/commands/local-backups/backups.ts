@@ -1,5 +1,6 @@
 /** The backup subcommands that need no Kubernetes: `backups`, `export`, and the local `backup`. */
 import { EXPORT_OMISSIONS } from '#api/omissions.ts';
+import { existsSync } from 'node:fs';
 import {
   accessOf,
   BackupError,
@@ -36,6 +37,10 @@ export const localBackup: CommandForm = {
     },
     data: DATA_FLAG,
     ...LOCATION_OPTIONS,
+    plaintext: {
+      type: 'boolean',
+      help: 'Write an unencrypted backup of a cluster with `storage.encryption`, which otherwise needs `--key-file`.',
+    },
   },
   async run(options, operands) {
     const [cluster, location] = requireOperands(operands, ['CLUSTER', 'LOCATION']);
@@ -48,6 +53,14 @@ export const localBackup: CommandForm = {
         `cluster ${cluster} not found in ${String(data)}: check the name and --data`,
       );
     const task = { ...accessOf(location, options), ...source } as const;
+    if (
+      task.encryptionKeyFile === '' &&
+      options['plaintext'] !== true &&
+      existsSync(files.encryptionKey)
+    )
+      throw new UsageError(
+        `the data of ${cluster} is encrypted, but its backup would not be: add --key-file ${files.encryptionKey}, or --plaintext`,
+      );
     const made = await runTask(
       { ...task, task: 'backup', backup: name, source: 'manual' },
       'backup',

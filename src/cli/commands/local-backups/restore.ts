@@ -1,4 +1,5 @@
 /** The local form of `holdfast restore`: runs a new cluster with the data of a backup or of a past time. */
+import { whyNotPlaintext } from '#api/backups.ts';
 import type { ReplayTask } from '#protocol/backup/archive-tasks.ts';
 import { clusterIdIn } from '#protocol/backup/names.ts';
 import type { Access, ClusterAccess, Expiry, RestoreTask } from '#protocol/backup/task.ts';
@@ -117,6 +118,8 @@ function readNewCluster(options: ParsedFlags, files: readonly string[]): NewClus
       'restore takes the backup as an argument: remove spec.restoreFrom from the manifest',
     );
   }
+  const refusal = options['key-file'] === undefined ? '' : whyNotPlaintext(definition.spec.storage);
+  if (refusal !== '') throw new BackupError(refusal);
   const directory = String(options['data'] ?? '.data');
   if (sourceOf(clusterFiles(directory, definition.name), definition) !== null) {
     throw new BackupError(

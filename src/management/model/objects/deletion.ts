@@ -47,7 +47,7 @@ function finalBackup(cluster: KubeObject): string {
   const name = stringAt(cluster, 'spec', 'finalSnapshotName');
   if (name === '') return 'No final backup is created.';
   return listAt(cluster, 'status', 'inactiveFields').includes('finalSnapshotName')
-    ? `The final backup ${name} cannot be created, because the cluster has no backup location.`
+    ? `The cluster keeps running until it has a backup location for the final backup ${name}.`
     : `The cluster keeps running until the final backup ${name} is complete.`;
 }
 

@@ -48,6 +48,7 @@ import { keptEngineVersion } from './rollout/engine-version.ts';
 import { decideImage, type ImageDecision } from './rollout/image.ts';
 import { describePendingMemory, type WantedMemory } from './rollout/pending-memory.ts';
 import { zoneSpreadOf } from './scheduling/live-spread.ts';
+import { plaintextRefusals } from './security/source-protection.ts';
 import { adoptionProblem } from './storage/adoption.ts';
 import { claimsOf, clusterIdOf, isEncrypted } from './storage/claims.ts';
 import { evaluateTiering, imageRefusals, whyCapacityForbids } from './storage/tiering.ts';
@@ -124,6 +125,7 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
     ...evaluateClusterMode(observed, built, spec, patch),
     ...evaluateEncryption(observed, built, spec, patch),
     ...evaluateRestoreSource(observed, isNew),
+    ...(isNew ? plaintextRefusals(observed, spec) : []),
     ...evaluateParameters(observed, spec, patch),
     ...evaluateNames(spec),
     ...evaluateWindows(built, spec, patch),

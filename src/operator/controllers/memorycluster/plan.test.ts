@@ -129,7 +129,7 @@ test('status of a stable cluster', () => {
     endpoint: { address: 'shop.app.svc.cluster.local', port: 6379 },
     connectionSecretName: 'shop-connection',
     primaryEndpoint: { address: 'shop-primary.app.svc.cluster.local', port: 6379 },
-    reachableFrom: expect.stringMatching('^namespace app only: '),
+    reachableFrom: expect.stringMatching('^namespace app, if '),
     acl: { name: 'open-access', appliedRevision: 1, desiredRevision: 1 },
     shards: [
       {

@@ -236,7 +236,10 @@ test('the archive is only read if the new cluster has its own backup location', 
 
 test('an encrypted archive is not replayed into a location without encryption', () => {
   const backups = { ...FROM.backups, encryption: { secretName: 'keys' } };
-  const restore = new Restore({ ...FROM, backups }, { backups: { s3: { bucket: 'own' } } });
+  const restore = new Restore(
+    { ...FROM, backups },
+    { backups: { s3: { bucket: 'own' } }, storage: { encryption: { plaintext: true } } },
+  );
   restore.settle();
   expect(restore.tasks[1]).toMatchObject({ task: 'replay', store: { bucket: 'backups' } });
 });

@@ -239,7 +239,7 @@ test('finalSnapshotName adds a finalizer, and clearing the field removes it', ()
   const { object } = observed;
   const metadata = { ...object.metadata, finalizers: ['other', FINALIZER] };
   expect(plan({ ...observed, object: { ...object, metadata } }, DAY).finalizers).toBeNull();
-  const without = { ...serving(), object: { ...object, metadata } };
+  const without = { ...serving(), object: { ...serving().object, metadata } };
   expect(plan(without, DAY).finalizers).toEqual(['other']);
 });
 
@@ -278,14 +278,15 @@ test.each([
   expect(stalled?.message).toContain(expected);
 });
 
-test('without a backup location, finalSnapshotName is listed as inactive and does not block the deletion', () => {
+test('without a backup location, the deletion waits instead of skipping the final snapshot', () => {
   const observed = serving({ spec: { finalSnapshotName: 'goodbye' } });
-  const planned = plan(observed, DAY);
-  expect(planned).toMatchObject({
-    finalizers: null,
-    status: { inactiveFields: ['finalSnapshotName'] },
+  expect(plan(observed, DAY).finalizers).toEqual(['holdfast.dev/final-snapshot']);
+  const { finalizers, status } = plan(deleted(observed), DAY);
+  expect(finalizers).toBeNull();
+  expect(status.conditions.find(({ type }) => type === 'Stalled')).toMatchObject({
+    reason: 'FinalSnapshotMissing',
+    message: expect.stringContaining('has no backup location'),
   });
-  expect(plan(deleted(observed), DAY).finalizers).toEqual([]);
 });
 
 test('deletion does not wait for a final Snapshot if the cluster has no data or its namespace is terminating', () => {

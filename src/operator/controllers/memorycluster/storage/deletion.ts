@@ -52,9 +52,7 @@ export function planDeletion(
   const { finalizers = [], deletionTimestamp, uid = '' } = object.metadata;
   // An invalid field elsewhere in the spec must not switch off either safeguard.
   const isProtected = fieldAt(object, 'spec', 'deletionProtection') === true;
-  const canBackUp = view === null || hasLocation(view.context.spec.backups);
-  // Without a backup location there is no final Snapshot, and status.inactiveFields reports that.
-  const name = canBackUp ? stringAt(object, 'spec', 'finalSnapshotName') : '';
+  const name = stringAt(object, 'spec', 'finalSnapshotName');
   const isRetaining = stringAt(object, 'spec', 'storage', 'reclaimPolicy') !== 'Delete';
   const owned = allClaimsOf(observed).filter(
     (claim) => clusterIdOf(claim) !== '' && ownedBy(uid)(claim),
@@ -77,7 +75,8 @@ export function planDeletion(
       'the cluster was deleted but keeps running: set spec.deletionProtection to false to complete the deletion';
     return { ...NOTHING, heldBy: 'protection', stalled: stalled('DeletionProtected', message) };
   }
-  const isDue = name !== '' && finalizers.includes(FINALIZERS.finalSnapshot);
+  // The field may have been set just before the deletion, and any other finalizer of ours then holds the cluster.
+  const isDue = name !== '' && withOurs(finalizers, []) !== null;
   const pending = isDue ? pendingSnapshot(view, name, deletionTimestamp) : null;
   if (pending !== null) return pending;
   if (view !== null && isWaiting(deletionWait(view, now))) return { ...NOTHING, heldBy: 'archive' };
@@ -112,6 +111,10 @@ function pendingSnapshot(
   if (!mayHaveData(view)) return null;
   const { snapshots, applyErrors } = view.observed;
   const found = snapshots.find((one) => one.name === name);
+  if (found === undefined && !hasLocation(view.context.spec.backups))
+    return waiting(
+      'the cluster has no backup location: set spec.backups, or clear spec.finalSnapshotName',
+    );
   if (found !== undefined && !isFinalOf(found, view, deletedAt)) {
     return waiting(
       `the Snapshot ${name} already exists and was not taken for this deletion: ` +
