@@ -7,6 +7,7 @@ import { MAX_SHARDS } from './growth.ts';
 import { CLASSES, conditionOf } from './kubernetes/pods.ts';
 import { isDeleted, merged } from './kubernetes/store.ts';
 import { chance, pick, randomHex } from './platform/platform.ts';
+import { features } from './spec-changes.ts';
 import { KEY_SECRET, lacksKey, isServed, shardsWithData, unrecognizableObjects } from './truth.ts';
 import { CLUSTER, type World, IMAGE } from './world.ts';
 
@@ -42,6 +43,9 @@ export class Administrator {
       ...(this.seed === MANIFEST && { restoreFrom: { backups: BACKUPS, manifest: MANIFEST } }),
       ...(this.seed === FOLLOWED && { follow: { archive: { clusterName: 'source' } } }),
       ...(isAutoscaled && { numShards: 2, autoscaling: { maxShards: MAX_SHARDS } }),
+      ...(features.has('users')
+        ? pick([{}, { aclName: 'open-access' }, { aclName: 'apps' }])
+        : { aclName: 'open-access' }),
     };
     this.applied = this.good;
     world.store.listeners.add((before, after) => {
@@ -67,6 +71,16 @@ export class Administrator {
     this.applied = spec;
     const encryption = fieldAt(spec, 'storage', 'encryption');
     if (encryption !== undefined) this.good = merged(this.good, { storage: { encryption } });
+    // A restriction cannot be omitted again, so the good spec lifts it explicitly.
+    if (
+      fieldAt(spec, 'access', 'from') !== undefined ||
+      listAt(spec, 'securityGroupIds').length > 0
+    )
+      this.good = merged(this.good, { access: { from: [{ namespaceSelector: {} }] } });
+    if (stringAt(spec, 'tls', 'clientAuth') === 'Required')
+      this.good = merged(this.good, { tls: { clientAuth: 'None' } });
+    if (stringAt(spec, 'backups', 'encryption', 'secretName') !== '')
+      this.good = merged(this.good, { backups: { encryption: { plaintext: true } } });
     return true;
   }
 
@@ -117,6 +131,9 @@ export class Administrator {
     const [, limit] = /limits.memory stays (\w+).* of data/.exec(message) ?? [];
     if (limit !== undefined && 'autoscaling' in this.good && this.#runsWith(limit))
       this.good = { ...this.good, resources: fieldAt(cluster, 'status', 'effective', 'resources') };
+    // A manifest without the field keeps a mistyped ACL.
+    if (conditionOf(cluster, 'ACLSynced')?.reason === 'ACLNotFound')
+      this.good = { aclName: 'generated-password', ...this.good };
     const [, adoptClusterId] = /adoptClusterId to ([-\w]+)/.exec(message) ?? [];
     if (adoptClusterId !== undefined)
       this.good = merged(this.good, { storage: { adoptClusterId } });

@@ -6,13 +6,14 @@ import { COMMANDS } from '#api/names.ts';
 import { ApiError } from '#kube/errors.ts';
 import { fieldAt, type KubeObject, listAt } from '#kube/object.ts';
 import { WATCHED } from '#operator/controllers/context.ts';
+import type { Access } from './access.ts';
 import type { Administrator } from './administrator.ts';
 import { RESTARTED_AT } from './convergence.ts';
 import { conditionOf } from './kubernetes/pods.ts';
 import { CLAIM, isDeleted, merged, timestamp } from './kubernetes/store.ts';
 import { chance, pick, platform, randomHex } from './platform/platform.ts';
 import { RETIRED, type Rules } from './rules.ts';
-import { specChange, chooseField } from './spec-changes.ts';
+import { chooseField, features, specChange } from './spec-changes.ts';
 import { claimOf, copiesOf, diskOf, KEY_SECRET, keepsRunning } from './truth.ts';
 import { CLUSTER, type World } from './world.ts';
 
@@ -32,7 +33,7 @@ export class Faults {
   readonly #field = chooseField();
   #kind = '';
 
-  constructor(world: World, administrator: Administrator, rules: Rules) {
+  constructor(world: World, administrator: Administrator, rules: Rules, access: Access | null) {
     this.#world = world;
     this.#administrator = administrator;
     this.#rules = rules;
@@ -60,6 +61,7 @@ export class Faults {
       [1, () => this.#snapshot()],
       [1, () => this.#crashMember()],
     ];
+    if (access !== null) weighted.push([10, () => access.change()]);
     // Each run omits some kinds of faults, so that the others combine more often.
     this.#enabled = weighted
       .filter((_, at) => at === 0 || chance(0.55))
@@ -320,7 +322,11 @@ export class Faults {
     const { store, cluster } = this.#world;
     const member = pick(store.list('StatefulSet'))?.metadata.name;
     if (cluster === undefined || member === undefined) return '';
-    const name = pick([...COMMANDS, 'rebuild', 'rebuild']);
+    const name = pick([
+      ...COMMANDS.filter((one) => features.has('users') || !one.endsWith('-password')),
+      'rebuild',
+      'rebuild',
+    ]);
     const value = `${['failover', 'rebuild', 'restart'].includes(name) ? member : ''}@${randomHex(4)}`;
     store.patch(cluster, { metadata: { annotations: { [`holdfast.dev/${name}`]: value } } });
     return `request ${name}=${value}`;

@@ -34,8 +34,11 @@ KubeConfig.prototype.loadFromDefault = function (this: KubeConfig) {
   );
 };
 const { runSeed } = await import('./run.ts');
-const { fieldNames } = await import('./spec-changes.ts');
-for (const name of values.without.split(',')) fieldNames.delete(name);
+const { features, fieldNames } = await import('./spec-changes.ts');
+for (const name of values.without.split(',')) {
+  fieldNames.delete(name);
+  features.delete(name);
+}
 
 const range = Array.from({ length: Number(values.seeds) }, (_, at) => Number(values.seed) + at);
 const seeds = positionals.length > 0 ? positionals.map(Number) : range;

@@ -64,4 +64,11 @@ export const MUTANTS = [
     'if (reason === null) {',
     'if (false) {',
   ),
+  mutant(
+    'O8',
+    'the NetworkPolicy follows the spec instead of the applied users',
+    `${CLUSTER}/security/access.ts`,
+    ' || hasOpenUser(settings.users)) return false;',
+    ') return false;\n  return true;',
+  ),
 ];

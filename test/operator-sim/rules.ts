@@ -1,6 +1,7 @@
 /** Checks the operator's rules (docs/internals/operator-safety.md) at each write, at each tick, and when it is idle. */
 import { isDeferral } from '#api/conditions/conditions.ts';
 import { controllerOf, fieldAt, type KubeObject, stringAt } from '#kube/object.ts';
+import type { Access } from './access.ts';
 import { type Disk, overlap } from './database/shard.ts';
 import { conditionOf, mounted } from './kubernetes/pods.ts';
 import { CLAIM, isDeleted } from './kubernetes/store.ts';
@@ -30,10 +31,13 @@ export class Rules {
   #servedTick = -Infinity;
 
   /** @param seed the digest of the data with which the cluster must begin */
-  constructor(world: World, seed: string | undefined) {
+  constructor(world: World, seed: string | undefined, access: Access | null) {
     this.#world = world;
     this.#seed = seed;
-    world.afterTick = () => this.#checkData();
+    world.afterTick = () => {
+      this.#checkData();
+      access?.checkTick();
+    };
     world.store.listeners.add((before, after) => {
       if (before !== undefined && world.isOperatorWriting) this.#checkWrite(before, after);
     });

@@ -1,6 +1,7 @@
 /** Runs one seed: creates a cluster, injects overlapping faults, reverts them, and waits for a quiet, whole cluster. */
 import { Prng } from '#base/prng.ts';
 import { listAt, stringAt } from '#kube/object.ts';
+import { Access } from './access.ts';
 import { Administrator } from './administrator.ts';
 import { difference } from './convergence.ts';
 import { data, INITIAL_SLOT_BYTES } from './database/member.ts';
@@ -10,6 +11,7 @@ import { conditionOf } from './kubernetes/pods.ts';
 import { CLAIM, isDeleted } from './kubernetes/store.ts';
 import { chance, platform } from './platform/platform.ts';
 import { RETIRED, Rules } from './rules.ts';
+import { features } from './spec-changes.ts';
 import { diskOf } from './truth.ts';
 import { World } from './world.ts';
 
@@ -24,8 +26,9 @@ export async function runSeed(seed: number, isAutoscaled: boolean): Promise<Worl
   const world = new World();
   const growth = isAutoscaled ? new Growth(world) : null;
   const administrator = new Administrator(world, isAutoscaled);
-  const rules = new Rules(world, administrator.seed);
-  const faults = new Faults(world, administrator, rules);
+  const access = features.has('users') ? new Access(world, administrator) : null;
+  const rules = new Rules(world, administrator.seed, access);
+  const faults = new Faults(world, administrator, rules, access);
   const wait = async (most: number) => {
     for (let ticks = platform.random.below(most + 1); ticks > 0; ticks--) await world.tick();
   };
@@ -35,9 +38,14 @@ export async function runSeed(seed: number, isAutoscaled: boolean): Promise<Worl
     if (growth !== null && (left === 1 || chance(0.4))) growth.grow();
     faults.inject();
     if (chance(0.8)) await wait(chance(0.5) ? 1 : 8);
-    else if ((await world.settle(IDLE_MS)) && world.violations.size === 0) rules.checkIdle();
+    else if ((await world.settle(IDLE_MS)) && world.violations.size === 0) {
+      rules.checkIdle();
+      access?.checkIdle();
+    }
   }
+  access?.repair();
   if (world.violations.size === 0) await converge(world, administrator);
+  if (world.violations.size === 0) access?.checkIdle();
   if (world.violations.size > 0) logState(world);
   world.crash(0);
   return world;

@@ -42,7 +42,7 @@ test.for([
   [70_103_302, 'the StatefulSet of a removed member is restored and loses its label'],
   [70_105_048, 'a new record loses its labels, and its shard is removed'],
 ] as const)('seed %i keeps the rules: %s', { timeout: 300_000 }, async ([seed]) => {
-  expect(await simulate('--without', NEWER_FIELDS.join(), seed)).toContain(
+  expect(await simulate('--without', [...NEWER_FIELDS, 'users'].join(), seed)).toContain(
     '1 seeds, 0 with violations',
   );
 });
@@ -57,7 +57,7 @@ test.for([
   [95_497_631, 'the key Secret is deleted just before the first restart with encryption'],
   [828_665_368, 'a cluster is suspended while a member with a retired claim is half removed'],
 ] as const)('newer seed %i keeps the rules: %s', { timeout: 300_000 }, async ([seed]) => {
-  expect(await simulate(seed)).toContain('1 seeds, 0 with violations');
+  expect(await simulate('--without', 'users', seed)).toContain('1 seeds, 0 with violations');
 });
 
 test.for([
@@ -66,7 +66,9 @@ test.for([
   [101_582_286, 'the key Secret and a claim are deleted while encryption is being switched on'],
   [95_495_849, 'a memory limit that fits no node is reverted during a suspension'],
 ] as const)('autoscaling seed %i keeps the rules: %s', { timeout: 300_000 }, async ([seed]) => {
-  expect(await simulate('--autoscaling', seed)).toContain('1 seeds, 0 with violations');
+  expect(await simulate('--autoscaling', '--without', 'users', seed)).toContain(
+    '1 seeds, 0 with violations',
+  );
 });
 
 test('a seed repeats its run, whichever seeds came before it', async () => {
@@ -76,6 +78,6 @@ test('a seed repeats its run, whichever seeds came before it', async () => {
 }, 300_000);
 
 test('each rule has a mutant that still finds the text that it changes', () => {
-  expect(MUTANTS.map(({ rule }) => rule).join()).toBe('O1,O2,O3,O4,O5,O6,O7');
+  expect(MUTANTS.map(({ rule }) => rule).join()).toBe('O1,O2,O3,O4,O5,O6,O7,O8');
   for (const mutant of MUTANTS) expect(sourcesOf(mutant).size).toBe(1);
 });

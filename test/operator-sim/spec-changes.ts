@@ -66,6 +66,9 @@ const { properties: FIELDS = {} } = SPEC;
 /** The fields that a run changes. A seed repeats its run only with the same ones. */
 export const fieldNames = new Set(Object.keys(FIELDS));
 
+/** `--without users` repeats the runs of seeds from before the simulator had users. */
+export const features = new Set(['users']);
+
 export function chooseField(): string {
   return pick(chance(0.65) ? FREQUENT : [...fieldNames]);
 }

@@ -180,7 +180,11 @@ export class Kubelet implements Database {
     } else if (member !== null) member.disk.isOpen ||= this.#isDue();
     const result =
       name === CONTAINERS.backupJob && chance(0.6)
-        ? runTask(this, JSON.parse(container.input) as Task)
+        ? runTask(
+            this,
+            JSON.parse(container.input) as Task,
+            keysOf(secretOf(store, pod, 'encryption')).at(0),
+          )
         : null;
     if (result === null) return;
     const terminated = { exitCode: 0, message: JSON.stringify(result) };

@@ -1,5 +1,6 @@
 /** Models the programs beside the members: backup jobs, the archiver and the replicator. */
 import { SLOT_COUNT } from '#base/slot.ts';
+import { keyFingerprint } from '#protocol/auth/key-fingerprint.ts';
 import type { ClusterAccess, Task } from '#protocol/backup/task.ts';
 import type { ReplicatorConfig } from '#protocol/replicator/config.ts';
 import { timestamp } from '../kubernetes/store.ts';
@@ -12,14 +13,19 @@ export interface Database {
   readonly backups: Map<string, object>;
 }
 
-/** Returns the job's last report, or null while it cannot finish. */
-export function runTask(database: Database, task: Task): object | null {
+/**
+ * Returns the job's last report, or null while it cannot finish.
+ * @param key the first line of its key file
+ */
+export function runTask(database: Database, task: Task, key: string | undefined): object | null {
   const { backups, shards } = database;
+  const [keyId = '', hex = ''] = key?.split(' ') ?? [];
   const stored = (object: string) => {
     const parts = [{ shard: '0001', index: 1, sizeBytes: 1, records: 1, shardTimeMs: Date.now() }];
     const manifest = backups.get(object) ?? {
       parts,
-      keyId: '',
+      keyId,
+      ...(keyId && { keyFingerprint: keyFingerprint(keyId, Buffer.from(hex, 'hex')) }),
       startedAt: timestamp(),
       completedAt: timestamp(),
     };
