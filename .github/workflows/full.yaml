@@ -1,4 +1,4 @@
-# The full run, with one job for each part in test/tiers/levels.ts.
+# The full run, with one job for each part in test/tiers/levels.ts. A scheduled run is the nightly one.
 name: Full run
 
 on:
@@ -15,9 +15,18 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [quick, simulation, mutants, operator-simulation, conformance, shards, tiering, crashes, chaos, memory, limits, clients, portable-clients, portable-crashes, unit-8, unit-16, unit-32, spills-engine, spills-conformance, aws, first-run, installation, programs]
+        part: [quick, simulation, operator-simulation, conformance, shards, tiering, crashes, chaos, memory, limits, clients, portable-clients, unit-32, spills-engine, aws, first-run, installation, programs]
     uses: ./.github/workflows/system-part.yaml
-    with: {level: full, parts: '${{ matrix.part }}'}
+    with: {level: full, parts: "${{ matrix.part }} ${{ github.event_name == 'schedule' && '--nightly' || '' }}"}
+
+  nightly:
+    if: github.event_name == 'schedule'
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [mutants, portable-crashes, unit-8, spills-conformance]
+    uses: ./.github/workflows/system-part.yaml
+    with: {level: full, parts: '${{ matrix.part }} --nightly'}
 
   kubernetes:
     strategy:
@@ -33,4 +42,4 @@ jobs:
         - kubernetes-production
         - kubernetes-installation
     uses: ./.github/workflows/kubernetes-part.yaml
-    with: {level: full, parts: '${{ matrix.part }}'}
+    with: {level: full, parts: "${{ matrix.part }} ${{ github.event_name == 'schedule' && '--nightly' || '' }}"}

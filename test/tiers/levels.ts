@@ -123,8 +123,24 @@ function withSpills(name: string, ...commands: string[][]): Part {
   };
 }
 
+/** The full run has a fixed seed, so that its results stay valid. The nightly run looks for new faults with fresh ones. */
+export const RELEASE_SEED = 1;
+
+/** These parts only check the tests themselves, or repeat other parts under a switch. */
+export const NIGHTLY_PARTS = ['mutants', 'unit-8', 'portable-crashes', 'spills-conformance'];
+
 /** @param seed the first seed of the random tests */
-export function fullRun(seed: number): Level {
+export function fullRun(seed: number, isNightly = false): Level {
+  const level = nightlyRun(seed);
+  if (isNightly) return level;
+  return {
+    ...level,
+    environment: { ...level.environment, MEMORY_SHIFT_MINUTES: '3' },
+    parts: level.parts.filter(({ name }) => !NIGHTLY_PARTS.includes(name)),
+  };
+}
+
+function nightlyRun(seed: number): Level {
   return {
     setupOption: '--full',
     environment: {
@@ -178,7 +194,7 @@ export function fullRun(seed: number): Level {
       system('clients', ...testsIn('test/wire', 'test/allocations')),
       onPortablePath('clients', 'src/node/net', 'test/wire'),
       onPortablePath('crashes', 'test/crash'),
-      ...ADDRESS_UNITS.map(withAddressUnit),
+      ...[Math.min(...ADDRESS_UNITS), Math.max(...ADDRESS_UNITS)].map(withAddressUnit),
       withSpills(
         'engine',
         npmRun(

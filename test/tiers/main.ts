@@ -1,7 +1,7 @@
 /**
- * `npm run test:gate -- [PART...]` and `npm run test:full -- [--seed N] [--list] [PART...]`: runs the named parts of a
- * level, or all of them, and continues after a part that fails. Without names, the full run omits the parts that have
- * already passed with the same sources. `.ci/run` runs `npm test` itself, and passes the result with `--quick`.
+ * `npm run test:gate -- [PART...]` and `npm run test:full -- [--nightly] [--seed N] [--list] [PART...]`: runs the named
+ * parts of a level, or all of them, and continues after a part that fails. Without names, the full run omits the parts
+ * that have already passed with the same inputs. `.ci/run` runs `npm test` itself, and passes the result with `--quick`.
  */
 import { randomInt } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -9,25 +9,28 @@ import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Environment, succeeds } from './commands.ts';
+import { inputsOf } from './inputs.ts';
 import { prepareLab } from './lab.ts';
-import { filesOf, fullRun, GATE, type Part, QUICK, SETUP_MINUTES } from './levels.ts';
+import { filesOf, fullRun, GATE, type Part, QUICK, RELEASE_SEED, SETUP_MINUTES } from './levels.ts';
 import { digestOf, Progress } from './progress.ts';
 import type { PartResult } from './results.ts';
 import { readOutcome, runPart } from './run-part.ts';
 import { summarize } from './summary.ts';
-import { REPOSITORY_FILES, ROOT } from './test-files.ts';
+import { ROOT } from './test-files.ts';
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    seed: { type: 'string', default: String(randomInt(1e9)) },
+    seed: { type: 'string' },
+    nightly: { type: 'boolean', default: false },
     list: { type: 'boolean', default: false },
     /** STATUS,SECONDS,RESULTS_FILE */
     quick: { type: 'string' },
   },
 });
 const [levelName, ...named] = positionals as ['gate' | 'full', ...string[]];
-const level = levelName === 'gate' ? GATE : fullRun(Number(values.seed));
+const { seed = String(values.nightly ? randomInt(1e9) : RELEASE_SEED) } = values;
+const level = levelName === 'gate' ? GATE : fullRun(Number(seed), values.nightly);
 const names = level.parts.map(({ name }) => name);
 
 function refuse(message: string): never {
@@ -35,7 +38,7 @@ function refuse(message: string): never {
   process.exit(2);
 }
 
-if (!/^\d{1,9}$/.test(values.seed)) refuse('--seed must be an integer from 0 to 999999999');
+if (!/^\d{1,9}$/.test(seed)) refuse('--seed must be an integer from 0 to 999999999');
 for (const name of named) {
   if (!names.includes(name)) refuse(`there is no part ${name}; the parts are ${names.join(', ')}`);
 }
@@ -94,6 +97,10 @@ async function runParts(parts: readonly Part[], progress: Progress | null): Prom
   return results;
 }
 
+function digestOfPart(part: Part): [name: string, digest: string] {
+  return [part.name, digestOf(ROOT, inputsOf(level, part), [part, level.environment])];
+}
+
 if (values.list) {
   for (const part of level.parts) {
     const commands = (part.commands ?? []).map((command) => command.join(' '));
@@ -102,13 +109,13 @@ if (values.list) {
   }
 } else {
   const progress = level.isComplete
-    ? new Progress(join(ROOT, '.cache/test-full'), digestOf(ROOT, REPOSITORY_FILES))
+    ? new Progress(join(ROOT, '.cache/test-full'), new Map(level.parts.map(digestOfPart)))
     : null;
   const earlier = values.quick === undefined ? [] : [quickResult(values.quick)];
   if (progress !== null) {
-    if (named.length === 0) earlier.push(...progress.resume(names));
+    if (named.length === 0) earlier.push(...progress.resume());
     for (const { name } of earlier) process.stdout.write(`${name} has already passed\n`);
-    process.stdout.write(`To repeat this run, add --seed ${values.seed}\n`);
+    process.stdout.write(`To repeat this run, add --seed ${seed}\n`);
   }
   const wanted = level.parts.filter(
     ({ name }) =>

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { callsIn, callsNotExecuted, LOG_VARIABLE, logCall } from '../docs/excerpt-calls.ts';
-import { GATE } from './levels.ts';
+import { inputsOf } from './inputs.ts';
+import { filesOf, fullRun, GATE } from './levels.ts';
 import { digestOf, Progress } from './progress.ts';
 import { describeSkips, type FileResult, type PartResult } from './results.ts';
 import { runPart } from './run-part.ts';
@@ -63,18 +64,36 @@ test('a code block counts as run only after its call has been executed', () => {
   expect(callsNotExecuted(file, log)).toEqual([]);
 });
 
-test('a run resumes with the parts that are missing or failed, and starts again once all have passed', () => {
+test('a run resumes with the parts that are missing, have failed or have other inputs', () => {
   const folder = temporaryFolder();
-  const names = ['a', 'b', 'c'];
-  const progress = new Progress(folder, 'sources');
-  progress.record(part('a'));
-  progress.record(part('b', ['a test failed']));
-  expect(new Progress(folder, 'sources').resume(names)).toEqual([part('a')]);
-  expect(new Progress(folder, 'other sources').resume(names)).toEqual([]);
-  for (const name of ['b', 'c']) progress.record(part(name));
-  expect(progress.resume(names)).toEqual([]);
-  progress.record(part('c'));
-  expect(progress.resume(names)).toEqual([part('c')]);
+  const inputs = new Map(['a', 'b', 'c', 'd'].map((name) => [name, 'first']));
+  const progress = new Progress(folder, inputs);
+  for (const result of [part('a'), part('b', ['a test failed']), part('c')])
+    progress.record(result);
+  expect(new Progress(folder, inputs).resume()).toEqual([part('a'), part('c')]);
+  expect(new Progress(folder, new Map(inputs).set('a', 'second')).resume()).toEqual([part('c')]);
+});
+
+test.each([
+  ['src/node/main.ts', ['conformance', 'operator-simulation', 'kubernetes-changes']],
+  ['test/conformance/lua.txt', ['conformance']],
+  ['test/operator-sim/faults.ts', ['operator-simulation']],
+  ['test/e2e/upgrade.test.ts', ['kubernetes-changes']],
+  ['docs/internals/threads.md', []],
+])('a change to %s repeats the parts %j of three', (file, expected) => {
+  const level = fullRun(1);
+  const repeated = ['conformance', 'operator-simulation', 'kubernetes-changes'].filter((name) =>
+    level.parts.some((one) => one.name === name && inputsOf(level, one).includes(file)),
+  );
+  expect(repeated).toEqual(expected);
+});
+
+test('a part depends on the pages that its tests execute', () => {
+  const level = fullRun(1);
+  const covering = level.parts.filter(
+    (one) => one.tier === 'e2e' && inputsOf(level, one).includes('docs/how-to/connect.md'),
+  );
+  expect(covering.flatMap((one) => filesOf(level, one))).toContain('test/e2e/connecting.test.ts');
 });
 
 test('the digest of the sources changes with their content', () => {
