@@ -5,6 +5,9 @@
  *
  * The cluster of bd40529 also has the content of level 7, and data tiering. It wrote and deleted large strings, and had
  * six cold values when it was killed. Its tier file, which a member rebuilds at each start, is cut to 16 KiB.
+ *
+ * The cluster of 18a279c4 has a change capture instead of data tiering. A consumer has read the events of the first
+ * round without acknowledging them.
  */
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -31,11 +34,24 @@ const RELEASES = [
     keysPerRound: 12,
     clusterId: '5bfcd503-087d-48c7-b25e-ff8cdf7e0c07',
   },
+  {
+    commit: '18a279c4',
+    level: 8,
+    keysPerRound: 12,
+    clusterId: '1ae19a9f-dd28-412c-b46b-3bd8ab203596',
+  },
 ];
 
 type Release = (typeof RELEASES)[number];
 
-const manifestOf = (hasTiering: boolean): string => `
+const CAPTURE = '__changes__:strings:0';
+/** The fields with which the cluster of a level ran. */
+const FIELDS: Partial<Record<number, string>> = {
+  7: 'dataTiering: {capacity: 1Gi}',
+  8: 'changeCaptures: [{name: strings, prefixes: [string], groups: [audit]}]',
+};
+
+const manifestOf = (fields: string): string => `
 apiVersion: holdfast.dev/v1alpha1
 kind: MemoryCluster
 metadata: {name: old}
@@ -44,7 +60,7 @@ spec:
   tlsEnabled: false
   engineVersion: '7.3'
   storage: {encryption: {secretName: disk-key}}
-  ${hasTiering ? 'dataTiering: {capacity: 1Gi}' : ''}
+  ${fields}
 ---
 apiVersion: v1
 kind: Secret
@@ -54,9 +70,9 @@ stringData: {key: k1 ${'07'.repeat(32)}}
 
 async function start(
   options: Pick<LocalClusterOptions, 'directory' | 'bringContent'>,
-  hasTiering = false,
+  fields = '',
 ) {
-  const [definition] = defineClusters(parseManifests('test', manifestOf(hasTiering)));
+  const [definition] = defineClusters(parseManifests('test', manifestOf(fields)));
   const cluster = new LocalCluster({ definition, basePort: 0, ...options });
   onTestFinished(() => cluster.stop());
   await cluster.start();
@@ -92,8 +108,18 @@ async function expectLevel7(redis: Redis, n: number): Promise<void> {
   }
 }
 
+async function expectEvents(redis: Redis, rounds: readonly number[]): Promise<void> {
+  const events = (await redis.xrange(CAPTURE, '-', '+')).filter(
+    ([, fields]) => fields[1] === 'set',
+  );
+  expect(events.map(([, fields]) => fields[3])).toEqual(rounds.map((n) => `string${n}`));
+  expect((await redis.xpending(CAPTURE, 'audit')).at(-1)).toEqual([['worker', '2']]);
+}
+
 async function expectRounds(release: Release, redis: Redis, ...rounds: number[]): Promise<void> {
-  expect(await redis.dbsize()).toBe(rounds.length * release.keysPerRound);
+  const ofCapture = await redis.keys('__changes__:*');
+  expect((await redis.dbsize()) - ofCapture.length).toBe(rounds.length * release.keysPerRound);
+  if (release.level >= 8) await expectEvents(redis, rounds);
   for (const n of rounds) {
     if (release.level >= 7) await expectLevel7(redis, n);
     expect(await redis.get(`string${n}`)).toBe(`value${n}`);
@@ -129,7 +155,7 @@ describe.each(RELEASES)('$commit', (release) => {
     async () => {
       const redis = await start(
         { directory: unpack(`${release.commit}-encrypted`) },
-        release.level >= 7,
+        FIELDS[release.level],
       );
       await expectRounds(release, redis, 1, 2);
       expect(await redis.evalsha('e0e1f9fabfc9d4800c877a703b823ac0578ff8db', 0)).toBe(1);
