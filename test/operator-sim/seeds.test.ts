@@ -71,6 +71,13 @@ test.for([
   );
 });
 
+test.for([
+  [301, 'a cluster is opened while the cache lacks its wider NetworkPolicy'],
+  [352, 'the settings and the peer CA are lost while a user needs no password'],
+] as const)('seed %i with users keeps the rules: %s', { timeout: 300_000 }, async ([seed]) => {
+  expect(await simulate(seed)).toContain('1 seeds, 0 with violations');
+});
+
 test('a seed repeats its run, whichever seeds came before it', async () => {
   const [, first, , again] = (await simulate('--trace', 7, 8, 7, 9)).split(/^ +0 create \{/m);
   expect(first).toContain('revert all mistakes');

@@ -238,7 +238,7 @@ class Run implements Outcome {
         this.progressed = true;
         return;
       case 'apply':
-        await this.#apply(action.manifest);
+        await this.#apply(action.manifest, action.readsFirst);
         return;
       case 'create':
         await env.client.create(action.manifest, 'holdfast-operator');
@@ -361,12 +361,12 @@ class Run implements Outcome {
     if (action.type !== 'keep-ca' && action.type !== 'request-certificate') this.progressed = true;
   }
 
-  async #apply(manifest: Manifest): Promise<void> {
+  async #apply(manifest: Manifest, readsFirst = false): Promise<void> {
     const { applier, secrets } = this.#tools.env;
     const { namespace, name } = manifest.metadata;
     const object: KubeObject = manifest;
     if (manifest.kind !== 'Secret') {
-      const live = this.#observed.live.get(`${manifest.kind}/${name}`);
+      const live = readsFirst ? undefined : this.#observed.live.get(`${manifest.kind}/${name}`);
       // A write that is based on an old version of a claim could give it back an owner that Kubernetes has removed.
       const resourceVersion =
         manifest.kind === 'PersistentVolumeClaim' ? live?.metadata.resourceVersion : undefined;
@@ -380,7 +380,13 @@ class Run implements Outcome {
     }
     const ours = await secrets.readOwned(namespace, name, this.#context.uid);
     const live = ours ?? (await secrets.read(namespace, name, 0)) ?? undefined;
-    const written = await applier.apply(object, live, ownedBy(this.#context.uid));
+    const written = await applier
+      .apply(object, live, ownedBy(this.#context.uid))
+      .catch((error: unknown) => {
+        // The Secret may have been deleted, or written although the reply was lost.
+        secrets.forget(namespace, name);
+        throw error;
+      });
     if (written.outcome !== 'unchanged') secrets.wrote(written.object);
   }
 

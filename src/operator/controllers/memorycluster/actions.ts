@@ -84,7 +84,8 @@ export type Action =
       readonly uid: string;
       readonly version: string;
     }
-  | { readonly type: 'apply'; readonly manifest: Manifest }
+  /** With `readsFirst`, the manifest is compared with the object in the API server instead of the cached one. */
+  | { readonly type: 'apply'; readonly manifest: Manifest; readonly readsFirst?: boolean }
   /** Give this version of the object the labels and owners that it has here. */
   | { readonly type: 'repair-metadata'; readonly object: KubeObject }
   /** Create the object and never overwrite it: the first writer wins. */

@@ -16,9 +16,10 @@ import { wantedPasswords } from './passwords.ts';
 
 export function admitsAnySource(view: ClusterView, { settings, applied }: SettingsPlan): boolean {
   if (isBuiltInAcl(view.context.spec.aclName) || hasOpenUser(settings.users)) return false;
-  return (
-    isPolicyWide(view) || (view.observed.acl.state === 'found' && applied >= settings.revision)
-  );
+  const { acl, settings: stored } = view.observed;
+  // While no member responds, `applied` is an old value, which lost or restored settings can be below.
+  const isApplied = stored === settings && applied === settings.revision;
+  return isPolicyWide(view) || (acl.state === 'found' && isApplied);
 }
 
 function isPolicyWide({ observed, context }: ClusterView): boolean {
@@ -29,7 +30,7 @@ function isPolicyWide({ observed, context }: ClusterView): boolean {
   );
 }
 
-/** A paused cluster keeps its policy, unless the policy must be narrowed before a user without a password is applied. */
+/** A paused cluster keeps its policy, unless its members are about to get a user without a password. */
 export function accessActions(view: ClusterView, settings: SettingsPlan): readonly Action[] {
   const { context, observed, external } = view;
   const policy = networkPolicy(context, {
@@ -37,8 +38,8 @@ export function accessActions(view: ClusterView, settings: SettingsPlan): readon
     isExposed: external !== null,
     admitsAnySource: admitsAnySource(view, settings),
   });
-  const keepsPolicy =
-    context.spec.paused && !(isPolicyWide(view) && hasOpenUser(settings.settings.users));
+  // The cache may lack a wider policy, which must be narrowed before the members get such users.
+  const readsFirst = settings.actions.length > 0 && hasOpenUser(settings.settings.users);
   const passwords = wantedPasswords(observed);
   // A Secret without its password would let an application start that cannot log in.
   const logins = passwords
@@ -49,8 +50,11 @@ export function accessActions(view: ClusterView, settings: SettingsPlan): readon
   const secrets = [...(isAnonymous ? [null] : []), ...logins].map((login) =>
     connectionSecret(context, { ca, login, external: external?.endpoint }),
   );
+  const published = context.spec.tlsEnabled && ca === '' ? [] : secrets;
   return [
-    ...(keepsPolicy ? [] : [policy]),
-    ...(context.spec.tlsEnabled && ca === '' ? [] : secrets),
-  ].map((manifest) => ({ type: 'apply', manifest }));
+    ...(context.spec.paused && !readsFirst
+      ? []
+      : [{ type: 'apply', manifest: policy, readsFirst } as const]),
+    ...published.map((manifest): Action => ({ type: 'apply', manifest })),
+  ];
 }
