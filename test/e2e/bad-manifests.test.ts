@@ -33,11 +33,6 @@ test.each([
   ],
   ['a name with two hyphens', memoryCluster('a--b', { numShards: 1 }), /single hyphens/],
   [
-    'an ACL without TLS',
-    memoryCluster('a', { tlsEnabled: false, aclName: 'my-acl' }),
-    /aclName must be open-access if TLS is disabled/,
-  ],
-  [
     'a reserved port',
     memoryCluster('a', { port: 9443 }),
     /port must not be 9121, 9443, 16379, 16380/,
@@ -47,7 +42,7 @@ test.each([
     user('u', 'on >secret ~* +@all', ['s']),
     /must not set passwords/,
   ],
-  ['an ACL named open-access', acl('open-access', []), /open-access is built in/],
+  ['an ACL named open-access', acl('open-access', []), /are built in/],
   [
     'a user of type password without one',
     {

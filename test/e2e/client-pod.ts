@@ -10,6 +10,10 @@ export interface ClientPodOptions {
   readonly name?: string;
   /** The ConfigMap to mount at /ca, normally `<cluster>-ca`. '' if TLS is disabled. */
   readonly caConfigMap: string;
+  /** A connection Secret, whose keys become variables with the prefix `REDIS_`. */
+  readonly connectionSecret?: string;
+  /** Fields of the pod and of its only container that replace the usual ones. */
+  readonly podSpec?: { readonly containers?: readonly object[] };
   readonly environment?: Readonly<Record<string, string>>;
   /** The node to run on. '' lets the scheduler choose. */
   readonly node?: string;
@@ -30,6 +34,7 @@ export class ClientPod {
   /** Starts the pod and waits until it is ready. */
   static async start(namespace: Namespace, options: ClientPodOptions): Promise<ClientPod> {
     const { name = 'client', caConfigMap, environment = {}, node = '' } = options;
+    const { containers = [], ...podFields } = options.podSpec ?? {};
     const ca = caConfigMap === '' ? [] : [{ name: 'ca', configMap: { name: caConfigMap } }];
     const sources = Object.entries(options.tokens ?? {}).map(([path, audience]) => ({
       serviceAccountToken: { path, audience },
@@ -56,13 +61,19 @@ export class ClientPod {
             imagePullPolicy: 'IfNotPresent',
             args: ['--eval', 'setInterval(() => undefined, 1e6)'],
             env: Object.entries(environment).map(([name, value]) => ({ name, value })),
+            envFrom:
+              options.connectionSecret === undefined
+                ? []
+                : [{ prefix: 'REDIS_', secretRef: { name: options.connectionSecret } }],
             // Without a CPU request, starting members starve the clients, and the delay looks like cluster downtime.
             resources: { requests: { cpu: '250m' } },
             securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } },
             volumeMounts: volumes.map(({ name }) => ({ name, mountPath: `/${name}` })),
+            ...containers.at(0),
           },
         ],
         volumes,
+        ...podFields,
       },
     });
     await namespace.kubectl('wait', '--for=condition=Ready', `pod/${name}`, '--timeout=120s');

@@ -158,13 +158,14 @@ export class Namespace {
   }
 }
 
-/** Disables deletion protection for all clusters in a namespace, and waits until admission allows the deletion. */
+/** Clears deletion protection and final snapshots of all clusters in a namespace, and waits until admission allows the deletion. */
 export async function unprotect(namespace: string): Promise<void> {
-  const path = 'jsonpath={.items[?(@.spec.deletionProtection==true)].metadata.name}';
+  const path =
+    'jsonpath={.items[?(@.spec.deletionProtection==true)].metadata.name} {.items[?(@.spec.finalSnapshotName)].metadata.name}';
   const found = await kubectl(['-n', namespace, 'get', 'memoryclusters', '-o', path]);
-  const names = found.match(/\S+/g) ?? [];
+  const names = [...new Set(found.match(/\S+/g))];
   if (names.length === 0) return;
-  const patch = JSON.stringify({ spec: { deletionProtection: false } });
+  const patch = JSON.stringify({ spec: { deletionProtection: false, finalSnapshotName: null } });
   await kubectl([
     '-n',
     namespace,
@@ -180,8 +181,14 @@ export async function unprotect(namespace: string): Promise<void> {
   );
 }
 
+/** The cluster has open access unless `spec` has `aclName`. With `aclName: undefined`, the manifest omits the field. */
 export function memoryCluster(name: string, spec: object): object {
-  return { apiVersion: API, kind: 'MemoryCluster', metadata: { name }, spec };
+  return {
+    apiVersion: API,
+    kind: 'MemoryCluster',
+    metadata: { name },
+    spec: { aclName: 'open-access', ...spec },
+  };
 }
 
 export function secret(name: string, data: Readonly<Record<string, string>>): object {

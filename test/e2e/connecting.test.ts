@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { parse } from 'yaml';
 import { eventually } from '#base/testing/eventually.ts';
 import { blockOf, lineOf, withReal } from '../docs/excerpts.ts';
 import { ClientPod } from './client-pod.ts';
@@ -43,6 +44,11 @@ function runProgram(language: string, text: string): Promise<string> {
   return pod.script(['sh', '-c', `${folder} && exec ${interpreters[language]}`], text);
 }
 
+function password(): Promise<string> {
+  const line = lineOf('docs/how-to/connect.md', 'export REDIS_password');
+  return terminal.paste(`${line}\nprintf %s "$REDIS_password"`);
+}
+
 test('README: the instructions create a cluster and write a key', async () => {
   const first = blockOf('README.md', 'kind: MemoryCluster');
   try {
@@ -50,12 +56,16 @@ test('README: the instructions create a cluster and write a key', async () => {
     const expiry = first
       .trimEnd()
       .split('\n')
-      .at(-1)
-      ?.replace('set greeting hello', 'hexpire cart 60 fields 1 item');
-    expect(await terminal.paste(expiry ?? '')).toMatch(/^-2$/m);
+      .slice(-2)
+      .join('\n')
+      .replace('set greeting hello', 'hexpire cart 60 fields 1 item');
+    expect(await terminal.paste(expiry)).toMatch(/^-2$/m);
   } finally {
     // The later tests are independent of this result and need the pod even if it failed.
-    pod = await ClientPod.start(namespace, { caConfigMap: 'shop-ca' });
+    pod = await ClientPod.start(namespace, {
+      caConfigMap: 'shop-ca',
+      connectionSecret: 'shop-connection',
+    });
   }
 });
 
@@ -67,7 +77,7 @@ test("the chart's notes create a cluster and write a key", async () => {
 
 test('redis-cli in a member pod runs typed commands', async () => {
   const execLine = blockOf('docs/how-to/connect.md', 'kubectl exec');
-  expect(await terminal.paste(execLine, 'get greeting\n')).toMatch(/^hello$/m);
+  expect(await terminal.paste(execLine, `${await password()}\nget greeting\n`)).toMatch(/^hello$/m);
 });
 
 test('the connection Secret has a primary URI that accepts all writes from a client without cluster support', async () => {
@@ -77,7 +87,9 @@ test('the connection Secret has a primary URI that accepts all writes from a cli
   );
   const { primaryEndpoint } = (await namespace.cluster('shop')).status;
   const uri = Buffer.from(data['primaryUri'], 'base64').toString();
-  expect(uri).toBe(`rediss://${primaryEndpoint?.address}:${primaryEndpoint?.port}`);
+  expect(uri).toBe(
+    `rediss://default:${await password()}@${primaryEndpoint?.address}:${primaryEndpoint?.port}`,
+  );
   const output = await runProgram(
     'python',
     `import redis
@@ -88,8 +100,15 @@ print(sum(client.set(f"key:{at}", at) for at in range(40)), "of 40")
   expect(output).toContain('40 of 40');
 });
 
+test("from a pod: the manual's envFrom and mount are all that an application needs", async () => {
+  const { spec } = parse(blockOf('docs/how-to/connect.md', 'envFrom')) as { spec: object };
+  const app = await ClientPod.start(namespace, { name: 'app', caConfigMap: '', podSpec: spec });
+  const program = 'redis-cli -c --no-auth-warning -u "$REDIS_uri" --cacert /ca/ca.crt get greeting';
+  expect(await app.exec(['sh', '-c', program])).toBe('hello\n');
+});
+
 test("from a pod: the manual's example program works", async () => {
-  const program = blockOf('docs/how-to/connect.md', 'host="shop-primary"');
+  const program = blockOf('docs/how-to/connect.md', 'REDIS_primaryUri');
   expect(await runProgram('python', program)).toBe('1\n');
 });
 
@@ -99,10 +118,10 @@ test("through Sentinel: the manual's example program works", async () => {
 });
 
 test("the members' certificates cover their short DNS names within the namespace", async () => {
-  const program = `import redis
+  const program = `import os, redis
 for at in (1, 2):
     host = f"shop-0001-00{at}-0.shop-nodes"
-    print(redis.Redis(host=host, ssl=True, ssl_ca_certs="ca.crt").ping())
+    print(redis.Redis(host=host, password=os.environ["REDIS_password"], ssl=True, ssl_ca_certs="ca.crt").ping())
 `;
   // DNS resolves a pod's name only some time after the pod is ready.
   const output = await eventually('both answer', 60_000, () => runProgram('python', program));
@@ -115,7 +134,7 @@ async function askThrough(forward: string, command: string, argument: string): P
   const output = await terminal.leaveRunning(forward.replace(/ (?:\d+:)?(\d+)$/, ' :$1'));
   const port = Number(/:(\d+) ->/.exec(output)?.[1]);
   const ca = readFileSync(join(terminal.folder, 'ca.crt'));
-  const client = new Redis({ host: 'localhost', port, tls: { ca } });
+  const client = new Redis({ host: 'localhost', port, password: await password(), tls: { ca } });
   try {
     return await client.call(command, argument);
   } finally {
@@ -169,6 +188,7 @@ test('from another namespace: connections time out, as the status explains, unti
   const copyCa = withReal(blockOf('docs/how-to/connect.md', 'create configmap'), web);
   await terminal.paste(copyCa);
   const stranger = await ClientPod.start(other, { caConfigMap: 'shop-ca' });
+  const copied = await other.get<{ data: { password: string } }>('secret', 'shop-password');
   const ask = (): Promise<string> =>
     stranger.script(
       ['python3', '-'],
@@ -177,14 +197,14 @@ from redis.retry import Retry
 from redis.backoff import NoBackoff
 try:
     print(redis.Redis(host="shop-primary.${namespace.name}", ssl=True, ssl_ca_certs="/ca/ca.crt",
-                      socket_connect_timeout=3, retry=Retry(NoBackoff(), 0)).get("greeting"))
+                      password="${atob(copied.data.password)}", socket_connect_timeout=3, retry=Retry(NoBackoff(), 0)).get("greeting"))
 except redis.TimeoutError:
     print("time-out")
 `,
     );
   expect(await ask()).toBe('time-out\n');
   const before = (await namespace.cluster('shop')).status.reachableFrom;
-  expect(before).toMatch(/^namespace e2e-connect only: .*time out.*access\.from/);
+  expect(before).toMatch(/^namespace e2e-connect, if the network plugin enforces/);
   await terminal.paste(admit);
   await eventually('it is admitted', 60_000, async () =>
     (await ask()) === "b'hello'\n" ? true : undefined,

@@ -19,7 +19,7 @@ process.stdin.once('data', () => (isStopped = true));
 for (let count = 0; !isStopped; count++) {
   const ca = process.env.CA_READ === 'once' ? first : read();
   const host = hosts[count % hosts.length];
-  const client = new Redis({ host, tls: { ca }, retryStrategy: () => null });
+  const client = new Redis({ host, username: process.env.REDIS_USER, password: process.env.PASSWORD, tls: { ca }, retryStrategy: () => null });
   let cause = '';
   client.on('error', (error) => (cause = error.message));
   console.log(await client.ping().catch((error) => host + ': ' + (cause || error.message)));

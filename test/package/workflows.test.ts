@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import manifest from '../../package.json' with { type: 'json' };
 import { ROOT } from '../../tools/release/run.ts';
-import { fullRun, GATE, type Part } from '../tiers/levels.ts';
+import { fullRun, GATE, NIGHTLY_PARTS, type Part } from '../tiers/levels.ts';
 
 const ACTIONLINT = join(ROOT, 'node_modules/.servers/actionlint/bin/actionlint');
 const WORKFLOWS = globSync(join(ROOT, '.github/workflows/*.yaml'));
@@ -71,8 +71,13 @@ test('pull requests run every part of the gate', () => {
   expect(partsIn('checks.yaml', 'gate')).toEqual(expectedOf(GATE.parts.slice(1)));
 });
 
-test('every part of the full run runs daily and before a release', () => {
-  expect(partsIn('full.yaml', 'full')).toEqual(expectedOf(fullRun(1).parts));
+test('the nightly run has every part, and a release those of the full run', () => {
+  expect(partsIn('full.yaml', 'full').toSorted()).toEqual(
+    expectedOf(fullRun(1, true).parts).toSorted(),
+  );
+  expect(read('full.yaml').jobs['nightly'].strategy?.matrix.part?.toSorted()).toEqual(
+    NIGHTLY_PARTS.toSorted(),
+  );
   expect(read('full.yaml').on).toHaveProperty('schedule');
   const { jobs } = read('release.yaml');
   expect(jobs[jobs['publish'].needs ?? ''].uses).toBe('./.github/workflows/full.yaml');

@@ -129,6 +129,7 @@ export const E2E_IN_OWN_NAMESPACE = filesIn(
   'rule-samples',
   'same-as-local',
   'users-and-acl',
+  'generated-password',
   'volume-loss',
 );
 
