@@ -45,7 +45,7 @@ export class StreamDecoder {
       ...this.#start,
       index,
       checksum,
-      timeMs: Math.max(this.#start.timeMs, this.shard.tracker.shardTimeMs),
+      timeMs: this.shard.tracker.shardTimeMs || this.#start.timeMs,
       rangeIndex: (index === last.index ? index : after.index) + 1,
       shard: this.shard.state,
       awaited: this.#awaited,

@@ -27,8 +27,15 @@ export interface Cluster {
   readonly promotion: 'none' | 'planned' | 'other';
 }
 
-export function historyOf(generation: number, revision: number, followingEpoch: number): string {
-  return `${generation}.${revision}.${followingEpoch}`;
+/** @param rewindIndex the last rewind of the shard time. Outbox IDs go back with it, so it counts as a recovery. */
+export function historyOf(
+  generation: number,
+  revision: number,
+  followingEpoch: number,
+  rewindIndex = 0,
+): string {
+  const recovery = rewindIndex === 0 ? generation : `${generation}-${rewindIndex}`;
+  return `${recovery}.${revision}.${followingEpoch}`;
 }
 
 /** Returns true if the events of this source continue the stream's epoch. */

@@ -251,7 +251,12 @@ export class CaptureService implements CaptureShard, SenderHost, ReceiverHost {
     const { settings } = this.#member;
     const captures = this.#captures;
     const definitions = this.#definitionsIn(settings);
-    const text = JSON.stringify([definitions, settings?.captureOrigins, this.writeBytes]);
+    const text = JSON.stringify([
+      definitions,
+      settings?.captureOrigins,
+      settings?.rewindIndex,
+      this.writeBytes,
+    ]);
     this.#settings = settings;
     if (text === this.#settingsText && term === this.#term && !captures.needsReload) return;
     this.#settingsText = text;
@@ -292,7 +297,12 @@ export class CaptureService implements CaptureShard, SenderHost, ReceiverHost {
     const { epoch } = this.#member.host.following.mode;
     return {
       filter,
-      history: historyOf(generationOf(this.#term), origin?.revision ?? 0, epoch),
+      history: historyOf(
+        generationOf(this.#term),
+        origin?.revision ?? 0,
+        epoch,
+        this.#settings?.rewindIndex,
+      ),
       coversPromotion: origin !== undefined && epoch > origin.promotedEpoch,
     };
   }
