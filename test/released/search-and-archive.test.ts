@@ -9,6 +9,7 @@
  * The cluster of 18a279c4 has a change capture instead of data tiering. A consumer has read the events of the first
  * round without acknowledging them.
  */
+import { globSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Access } from '#protocol/backup/task.ts';
@@ -174,9 +175,12 @@ describe.each(RELEASES)('$commit', (release) => {
   });
 
   test('the log archive is found by name, and replays both rounds', SLOW, async () => {
-    const from = folderAt(unpack(`${release.commit}-backups`));
+    const folder = unpack(`${release.commit}-backups`);
+    const from = folderAt(folder);
     const to = folderAt(temporaryFolder());
-    const target = { time: 'latest', base: '', indexes: {} } as const;
+    // The archive may break off, and `latest` then needs a named base backup.
+    const bases = globSync('old/*/base-*.json', { cwd: folder }).sort();
+    const target = { time: 'latest', base: bases[0], indexes: {} } as const;
     const source = { from, cluster: 'old', clusterId: '', target };
     const report = await lastReport({
       ...to,
