@@ -19,7 +19,9 @@ const SHIPPED = [
 ];
 const NOT_SHIPPED = ['src/**/*.test.ts', 'src/**/testing/**', 'src/**/*.md', 'tools/**/*.test.ts'];
 /** A test that names one of these folders reads all of its files. */
-const READ_WHOLE = /^(?:docs|examples)\b/;
+const READ_WHOLE = /^(?:docs\/|examples\b)/;
+/** These tests read the whole manual. */
+const OF_MANUAL = /^(?:test|tools)\/docs\/.*\.test\.ts$/;
 const FILES = new Set(REPOSITORY_FILES);
 const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
   scripts: Partial<Record<string, string>>;
@@ -40,10 +42,13 @@ function namedBy(file: string): string[] {
       READ_WHOLE.test(path) ? [path, ...within(path, REPOSITORY_FILES)] : path,
     );
   });
-  const fixtures = within(dirname(file), REPOSITORY_FILES).filter(
-    (one) => !/\.(?:tsx?|md)$/.test(one),
-  );
-  return [...named.filter((path) => FILES.has(path)), ...fixtures];
+  // Only a folder such as test/conformance has fixtures. Its parent has those of all tests.
+  const beside = dirname(file).includes('/') ? within(dirname(file), REPOSITORY_FILES) : [];
+  return [
+    ...named.filter((path) => FILES.has(path)),
+    ...beside.filter((one) => !/\.(?:tsx?|md)$/.test(one)),
+    ...(OF_MANUAL.test(file) ? within('docs', REPOSITORY_FILES) : []),
+  ];
 }
 
 /** Returns the tests and programs that a command of a part runs. */
