@@ -17,7 +17,7 @@ import {
   parameterGroupStatus,
 } from './parameter-group.ts';
 import type { ParameterGroupSpec, ParameterGroupStatus } from './parameter-group.ts';
-import { restoreRules } from './restore-rules.ts';
+import { restoreRules } from './rules/restore.ts';
 import { nameRule } from './schema/rules.ts';
 import type { Named, Rule } from './schema/rules.ts';
 import type { Node } from './schema/schema.ts';

@@ -8,7 +8,7 @@ import { changeCaptureRules } from './capture/rules.ts';
 import { externalRules } from './external.ts';
 import { followRules } from './follow/rules.ts';
 import type { MemoryClusterSpec } from './memorycluster.ts';
-import { omissionRules } from './omission-rules.ts';
+import { protectionRules } from './rules/protection.ts';
 import {
   hasTarget,
   hasValidTime,
@@ -377,5 +377,5 @@ export const memoryClusterRules: readonly Rule<MemoryClusterSpec>[] = [
   ...dataTieringRules,
   ...changeCaptureRules,
   ...transitions,
-  ...omissionRules,
+  ...protectionRules,
 ];

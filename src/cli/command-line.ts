@@ -15,17 +15,17 @@ import { local } from '#cli/commands/local.ts';
 import { backups, exportRdb } from '#cli/commands/local-backups/backups.ts';
 import { logs } from '#cli/commands/logs.ts';
 import { quickstart } from '#cli/commands/quickstart.ts';
-import { revokePassword, rotatePassword } from '#cli/commands/passwords.ts';
+import { revokePassword, rotatePassword } from '#cli/commands/access/passwords.ts';
 import { rebuild } from '#cli/commands/rebuild.ts';
 import { recover } from '#cli/commands/recover.ts';
 import { report } from '#cli/commands/report.ts';
 import { restart } from '#cli/commands/restart.ts';
 import { restore } from '#cli/commands/restore.ts';
-import { rotateCa } from '#cli/commands/rotate-ca.ts';
+import { rotateCa } from '#cli/commands/access/rotate-ca.ts';
 import { status } from '#cli/commands/status.ts';
-import { token } from '#cli/commands/token.ts';
+import { token } from '#cli/commands/access/token.ts';
 import { top } from '#cli/commands/top.ts';
-import { users } from '#cli/commands/users.ts';
+import { users } from '#cli/commands/access/users.ts';
 import { completion } from './complete.ts';
 import {
   type CommandForm,

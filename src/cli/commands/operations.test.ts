@@ -5,7 +5,7 @@ import { applyNow } from './apply-now.ts';
 import { failover } from './failover.ts';
 import { rebuild } from './rebuild.ts';
 import { restart } from './restart.ts';
-import { rotateCa } from './rotate-ca.ts';
+import { rotateCa } from './access/rotate-ca.ts';
 
 let kube: Kubernetes;
 

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { CLUSTERS, Kubernetes, withCondition } from '#cli/testing/kubernetes.ts';
 import { logs } from './logs.ts';
 import { top } from './top.ts';
-import { users } from './users.ts';
+import { users } from './access/users.ts';
 
 const HOLDFAST_API = '/apis/holdfast.dev/v1alpha1/namespaces/app';
 let kube: Kubernetes;

@@ -2,10 +2,10 @@
  * Defines when `spec.restoreFrom` may change. These rules are attached to the root object, because they depend on the
  * status: a cluster whose field was removed too early would start empty.
  */
-import type { MemoryClusterSpec } from './memorycluster.ts';
-import type { MemoryClusterStatus } from './memorycluster-status.ts';
-import { isSameTarget, TARGET_CEL } from './point-in-time.ts';
-import { orEmpty, type Rule, transition } from './schema/rules.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
+import { isSameTarget, TARGET_CEL } from '#api/point-in-time.ts';
+import { orEmpty, type Rule, transition } from '#api/schema/rules.ts';
 
 interface Cluster {
   readonly spec: MemoryClusterSpec;

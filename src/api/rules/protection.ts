@@ -2,9 +2,9 @@
  * Rejects an update of a MemoryCluster that would lower its protection by omitting a field, because `kubectl apply` removes
  * the fields that a manifest lacks. Each message names the explicit value that has the same effect.
  */
-import { isChosen, isEncrypted } from './backups.ts';
-import type { MemoryClusterSpec } from './memorycluster.ts';
-import { orEmpty, type Rule, transition } from './schema/rules.ts';
+import { isChosen, isEncrypted } from '#api/backups.ts';
+import type { MemoryClusterSpec } from '#api/memorycluster.ts';
+import { orEmpty, type Rule, transition } from '#api/schema/rules.ts';
 
 function restrictsPeers({ access, securityGroupIds }: MemoryClusterSpec): boolean {
   return access.from !== undefined || securityGroupIds.length > 0;
@@ -30,7 +30,7 @@ const CLIENT_AUTH = ['tls', 'clientAuth'];
 const BACKUP_KEY = ['backups', 'encryption', 'secretName'];
 const STORAGE_KEY = ['storage', 'encryption', 'secretName'];
 
-export const omissionRules: readonly Rule<MemoryClusterSpec>[] = [
+export const protectionRules: readonly Rule<MemoryClusterSpec>[] = [
   transition({
     id: 'S40',
     name: 'PeersStay',

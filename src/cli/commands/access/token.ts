@@ -4,7 +4,7 @@ import { CommandError, type Subcommand, UsageError } from '#cli/subcommand.ts';
 import { clusterFiles, sharedFiles } from '#local/files.ts';
 import { readState } from '#local/state.ts';
 import { MAX_TOKEN_SECONDS, TokenIssuer } from '#local/tokens.ts';
-import { DATA_FLAG } from './local.ts';
+import { DATA_FLAG } from '#cli/commands/local.ts';
 
 const DEFAULT_SECONDS = '3600';
 
