@@ -1505,7 +1505,7 @@ spec:
                           - Both
                         default: Both
                       groups:
-                        description: The consumer groups that exist from the first event on. A stream keeps an event until all of its groups have acknowledged it.
+                        description: "The consumer groups that exist from the first event on. A stream keeps an event until all of its groups have acknowledged it. Without any group, it keeps all events with whenFull: Refuse, and the newest ones with Gap."
                         type: array
                         maxItems: 16
                         x-kubernetes-list-type: set

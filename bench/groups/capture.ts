@@ -36,7 +36,7 @@ const COMMANDS = Array.from({ length: 4 * TAGS }, (_, at) => `{${at}}`)
   .map((tag) => `SET ${tag}:__rand_int__ ${'x'.repeat(64)}`);
 
 const SHARD = { voters: 3, durability: 'sync' } as const;
-const CAPTURED = { ...SHARD, changeCaptures: [{ name: NAME, maxBytes: '128Mi' }] };
+const CAPTURED = { ...SHARD, changeCaptures: [{ name: NAME, maxBytes: '128Mi', whenFull: 'Gap' }] };
 const OFF: HoldfastOptions = { ...SHARD, title: 'no capture' };
 const OTHERS: readonly HoldfastOptions[] = [
   { ...SHARD, title: 'control' },

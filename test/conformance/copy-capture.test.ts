@@ -26,7 +26,7 @@ import { hasServer } from './oracles.ts';
 import { startStandalone } from './redis-server.ts';
 
 const KEYS = Number(process.env['COPY_KEYS'] ?? 3000);
-const ALL = { name: 'all', values: 'None' };
+const ALL = { name: 'all', values: 'None', whenFull: 'Gap' };
 const COMPLETE = { isComplete: true, examples: [], disturbances: [] };
 const POLL = { timeout: 60_000 };
 

@@ -54,7 +54,7 @@ const capture = object('A feed of changes.', {
   ),
   groups: present(
     set(
-      'The consumer groups that exist from the first event on. A stream keeps an event until all of its groups have acknowledged it.',
+      'The consumer groups that exist from the first event on. A stream keeps an event until all of its groups have acknowledged it. Without any group, it keeps all events with whenFull: Refuse, and the newest ones with Gap.',
       text('The name of a group.', { minLength: 1, maxLength: 64, pattern: '^[-._:a-zA-Z0-9]+$' }),
       MAX_GROUPS,
     ),

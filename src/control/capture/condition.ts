@@ -76,8 +76,9 @@ function faultsOf(capture: CaptureDefinition, shards: readonly Shard[]): Fault[]
 
 function streamFaults({ key, state, slowestGroup }: StreamStatus): Fault[] {
   const cause = slowestGroup === '' ? '' : `, because the group ${quoted(slowestGroup)} is behind`;
+  const noGroup = ', because it has no consumer group: create one, or set whenFull: Gap';
   if (state === 'full')
-    return [['CaptureFull', `${key} is full and its writes are rejected${cause}`]];
+    return [['CaptureFull', `${key} is full and its writes are rejected${cause || noGroup}`]];
   return state === 'gap' ? [['CaptureGap', `${key} discards events${cause}`]] : [];
 }
 

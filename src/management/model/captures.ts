@@ -79,7 +79,7 @@ export function captureAdvice({ streams, outboxes }: CapturesView): readonly Fin
         .filter((one) => one.state === 'open' && isHalfFull(one))
         .map(
           ({ key, slowestGroup }) =>
-            `${key} is more than half full, because the group "${slowestGroup}" is behind`,
+            `${key} is more than half full, because ${slowestGroup === '' ? 'it has no consumer group' : `the group "${slowestGroup}" is behind`}`,
         ),
       'Start or speed up the consumer of that group, delete the group if nothing uses it, or raise maxBytes.',
     ),

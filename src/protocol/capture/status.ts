@@ -31,7 +31,7 @@ export interface StreamStatus {
   readonly backlogAgeMs: number;
   /** How long the free capacity lasts at the recent rate if no group acknowledges. Absent without recent events. */
   readonly lastsMs?: number;
-  /** The group that has not acknowledged that event; '' without a backlog. */
+  /** The group that has not acknowledged that event; '' without a backlog or without groups. */
   readonly slowestGroup: string;
   /** The number of `gap` events in the life of the stream. */
   readonly gaps: number;

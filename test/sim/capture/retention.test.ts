@@ -127,8 +127,18 @@ test('only events that every group has acknowledged are trimmed', () => {
     expect(JSON.stringify(scene.run(`XREAD COUNT 1 STREAMS ${STREAM} ${id}`))).toContain(oldest.id);
 });
 
-test('a stream without groups keeps the newest events, and never has a gap', () => {
+test('with Refuse, a group that is created later gets every event', () => {
   const scene = new Scene(1).declare([{ ...SMALL, groups: [], whenFull: 'Refuse' }]);
+  const count = fill(scene, NEAR);
+  expect(scene.run(`SET ${NEAR} v`)).toMatch(FULL);
+  expect(scene.status().streams[0]).toMatchObject({ state: 'full', backlogEvents: 1 + count });
+  scene.run(`XGROUP CREATE ${STREAM} g 0`);
+  expect(consume(scene)).toHaveLength(1 + count);
+  expect(scene.run(`SET ${NEAR} v`)).toBe('OK');
+});
+
+test('with Gap, a stream without groups keeps the newest events, and never has a gap', () => {
+  const scene = new Scene(1).declare([{ ...SMALL, groups: [], whenFull: 'Gap' }]);
   expect(fill(scene, NEAR)).toBe(400);
   const numbers = scene.events().map(({ value }) => Number.parseInt(value, 10));
   expect(numbers.length).toBeGreaterThan(50);

@@ -3,7 +3,8 @@
  * keyspace by {@link CaptureStream.load}.
  *
  * Invariants: IDs are consecutive within an epoch, and each epoch begins with `start`; an event is discarded only after
- * a `gap`; an entry is trimmed only if every group has acknowledged it.
+ * a `gap`; an entry is trimmed only if every group has acknowledged it. A stream without groups is trimmed only
+ * with `whenFull: Gap`.
  */
 import { text, utf8 } from '#base/bytes.ts';
 import type { GapReason, StartReason, StreamStatus } from '#protocol/capture/status.ts';
@@ -48,7 +49,8 @@ export class CaptureStream {
   readonly #acknowledged = new StreamId();
   readonly #other = new StreamId();
   readonly #rate = new RecentRate();
-  #hasGroups = true;
+  /** False if the stream drops its oldest events when it is full. */
+  #keepsEvents = true;
   #isWithinUnit = false;
 
   constructor(parts: KeyspaceParts, keys: PartitionKeys, partition: number, rules: StreamRules) {
@@ -94,7 +96,7 @@ export class CaptureStream {
 
   /** The backlog exceeds half of the capacity. Acknowledged entries are kept only below that. */
   get isCrowded(): boolean {
-    return this.#hasGroups && 2 * this.bytes > this.#rules.capacityBytes;
+    return this.#keepsEvents && 2 * this.bytes > this.#rules.capacityBytes;
   }
 
   get needsTrim(): boolean {
@@ -195,9 +197,10 @@ export class CaptureStream {
 
   status(): StreamStatus {
     const { store, streams } = this.#parts;
-    const slowestGroup = this.#open() ? this.#findSlowestGroup(true) : '';
+    const exists = this.#open();
+    const slowestGroup = exists ? this.#findSlowestGroup(true) : '';
     const first = this.#acknowledged;
-    const hasBacklog = slowestGroup !== '' && first.increment() && streams.seek(first);
+    const hasBacklog = exists && first.increment() && streams.seek(first);
     const backlogAgeMs = hasBacklog ? Math.max(0, store.nowMs - this.#timeOfEntry()) : 0;
     const backlogEvents = hasBacklog ? streams.length - streams.countBelow(first) : 0;
     const backlogBytes = hasBacklog ? Math.round((this.bytes * backlogEvents) / streams.length) : 0;
@@ -222,7 +225,7 @@ export class CaptureStream {
 
   get #excessBytes(): number {
     const { capacityBytes } = this.#rules;
-    return this.bytes - (this.#hasGroups ? Math.floor(capacityBytes / 2) : capacityBytes);
+    return this.bytes - (this.#keepsEvents ? Math.floor(capacityBytes / 2) : capacityBytes);
   }
 
   /** Returns true if the key located last has this type and no expiry. */
@@ -256,8 +259,10 @@ export class CaptureStream {
     const { groups } = this.#parts;
     const id = this.#other;
     let name = '';
-    this.#acknowledged.setHighest();
-    this.#hasGroups = groups.count > 0;
+    this.#keepsEvents = groups.count > 0 || this.#rules.refusesWhenFull;
+    // The first group may be created later, and must then find every event.
+    if (this.#keepsEvents && groups.count === 0) this.#acknowledged.setLowest();
+    else this.#acknowledged.setHighest();
     for (let more = groups.first(); more; more = groups.next()) {
       id.copyFrom(groups.lastDeliveredId);
       if (groups.seekPending(LOWEST, false) && groups.pendingId.compare(id) <= 0) {
