@@ -49,7 +49,7 @@ export interface EncryptedFiles {
   /** The fingerprints of the keys that opening them could need after a crash. It may contain duplicates. */
   readonly neededKeys: readonly string[];
   /**
-   * Replaces one file whose key has left the key file. Resolves to false if no such file can be replaced now. After
+   * Replaces one file that is plaintext or whose key has left the key file. Resolves to false if no such file can be replaced now. After
    * a rejection, the files are intact and the call can be repeated. Calls must not overlap.
    */
   reencryptNext(): Promise<boolean>;
@@ -81,6 +81,11 @@ export class KeyRing {
   /** True if the key file lacks one of the keys with these fingerprints. */
   lacksAny(fingerprints: readonly string[]): boolean {
     return fingerprints.some((one) => !this.listed.includes(one));
+  }
+
+  /** True if a file with these keys must be replaced: one of them has left the key file, or the file is plaintext. */
+  isOutdated(fingerprints: readonly string[]): boolean {
+    return fingerprints.length === 0 ? this.encrypts : this.lacksAny(fingerprints);
   }
 
   get encrypts(): boolean {

@@ -1,6 +1,7 @@
 /**
  * Follows a member's key file. If the file loses a key that the member's files use, the member could not start again,
- * so those files are re-encrypted in the background while the key is still in memory.
+ * so those files are re-encrypted in the background while the key is still in memory. So are the plaintext files
+ * from before encryption was switched on.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Logger } from 'pino';
@@ -59,7 +60,7 @@ export class EncryptionKeys {
   }
 
   async #reencrypt(): Promise<void> {
-    if (this.#isReencrypting || !this.ring.lacksAny(this.ring.loaded)) return;
+    if (this.#isReencrypting) return;
     this.#isReencrypting = true;
     const keys = this.#missing;
     if (keys.length > 0)

@@ -33,8 +33,8 @@ function open(files: SimulatedDisk, ...listed: Key[]) {
 
 type Opened = ReturnType<typeof open>;
 
-async function filled(disk: SimulatedDisk): Promise<Opened> {
-  const opened = open(disk, KEYS[0]);
+async function filled(disk: SimulatedDisk, keys = KEYS.slice(0, 1)): Promise<Opened> {
+  const opened = open(disk, ...keys);
   const hardState = { term: 1, vote: '', commit: 0 };
   for (let index = 1; index <= ENTRIES; index++) {
     const entries = [{ index, term: 1, kind: 2, payload: payloadOf(index) }];
@@ -96,6 +96,27 @@ test(`idle files stay readable and end up under the last key (SEED=${SEED})`, as
   await reencrypt(opened);
   expect(opened.log.sizeBytes).toBeLessThan(2 * sizeBytes);
   await opened.log.close();
+});
+
+test('no plaintext remains after a member that had no key starts with one', async () => {
+  const disk = new SimulatedDisk();
+  await (await filled(disk, [])).log.close();
+  const hasPlaintext = (): boolean =>
+    ['/log', '/snapshots']
+      .flatMap((folder) =>
+        disk.list(folder).map((name) => Buffer.from(disk.bytes(`${folder}/${name}`))),
+      )
+      .some((bytes) =>
+        [payloadOf(1), payloadOf(ENTRIES), CONTENT].some((one) =>
+          bytes.includes(Buffer.from(one.subarray(0, 90))),
+        ),
+      );
+  expect(hasPlaintext()).toBe(true);
+  const opened = open(disk, KEYS[0]);
+  await expect.poll(() => reencrypt(opened).then(hasPlaintext)).toBe(false);
+  const reopened = open(disk.clone(), KEYS[0]);
+  for (let index = 1; index <= ENTRIES; index++) await checkReads(reopened, index);
+  await Promise.all([opened.log.close(), reopened.log.close()]);
 });
 
 test.for([

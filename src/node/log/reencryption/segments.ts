@@ -1,5 +1,5 @@
 /**
- * Replaces the segments whose key has left the key file (rule F28 in ../FORMAT.md). Only sealed segments are copied,
+ * Replaces the segments that are plaintext or whose key has left the key file (rule F28 in ../FORMAT.md). Only sealed segments are copied,
  * so appends never wait for it.
  */
 import { type EncryptedFiles, fingerprintsOf } from '#node/log/cipher.ts';
@@ -49,9 +49,9 @@ export class EncryptedSegments implements EncryptedFiles {
     if (!isOpen()) return false;
     await this.#syncReplacement();
     const unsealed = [segments[segments.length - 1].header, ...supply.coming];
-    if (keys.lacksAny(fingerprintsOf(unsealed))) sealTail();
+    if (unsealed.some((header) => keys.isOutdated(fingerprintsOf([header])))) sealTail();
     const source = [...segments.slice(0, -1), ...retained.segments].find(
-      ({ header }) => keys.lacksAny(fingerprintsOf([header])) && !supply.leaving.includes(header),
+      ({ header }) => keys.isOutdated(fingerprintsOf([header])) && !supply.leaving.includes(header),
     );
     if (source === undefined || !isOpen()) return false;
     const replacing = this.#replace(source);

@@ -228,7 +228,7 @@ export class SnapshotDirectory implements SnapshotFiles, EncryptedFiles {
   /** A new snapshot takes priority, because the disk may have space for only one more file. */
   async reencryptNext(): Promise<boolean> {
     const [stale] =
-      [...this.#keysByPath].find(([, used]) => this.#options.keys.lacksAny(used)) ?? [];
+      [...this.#keysByPath].find(([, used]) => this.#options.keys.isOutdated(used)) ?? [];
     if (stale === undefined || this.#isClosed || this.#sinks.size > 0) return false;
     const file = this.#list.find((one) => this.#pathOf(one) === stale);
     if (file !== undefined) await this.#reencrypt(file);
