@@ -12,7 +12,7 @@ import { Match } from './match.ts';
 import type { Matcher } from './matcher.ts';
 import type { QueryContext } from './query-context.ts';
 import { SCORERS } from './scorers.ts';
-import { refuseUnindexed } from './unindexed.ts';
+import { refuseLongNames, refuseUnindexed } from './unindexed.ts';
 import { distanceOf, vectorScope } from './vector-matching.ts';
 
 /** Candidates are visited in runs of this length, which keeps most memory accesses sequential. */
@@ -26,6 +26,7 @@ export function* execute(
 ): Steps<void> {
   context.scorer = SCORERS[query.scorer];
   yield* context.catchUp();
+  refuseLongNames(context);
   yield* new Execution(context, query, visit).run();
 }
 

@@ -3,6 +3,7 @@ import type { Steps } from '#base/steps.ts';
 import { MISSING_DICTIONARY, unindexedTermOf } from '#engine/search/documents/analyzer.ts';
 import { quoted, SearchError } from '#engine/search/errors.ts';
 import { DocSet } from '#engine/search/index/doc-set.ts';
+import { MAX_KEY_BYTES } from '#engine/search/index/key-filter.ts';
 import type { Field } from '#engine/search/schema/schema.ts';
 import type { Matcher } from './matcher.ts';
 import type { QueryContext } from './query-context.ts';
@@ -45,6 +46,13 @@ export function* refuseUnindexed(
       throw tooLarge(context, field, doc);
     if (context.budget.spend(1)) yield;
   }
+}
+
+export function refuseLongNames({ contents }: QueryContext): void {
+  if (contents.longNames.size === 0) return;
+  throw new SearchError(
+    `ERR the index lacks ${contents.longNames.size} documents whose key names exceed ${MAX_KEY_BYTES} bytes; rename or delete them`,
+  );
 }
 
 function tooLarge({ contents }: QueryContext, field: Field | null, doc: number): SearchError {

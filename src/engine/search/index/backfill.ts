@@ -78,6 +78,8 @@ export class Backfill {
   }
 
   *#run(tables: Uint8Array): Steps<void> {
+    const { longNames } = this.#contents;
+    for (const [hash, table] of longNames) if (tables[table] === 1) longNames.delete(hash);
     yield* this.#updateKnown(tables);
     for (let table = 0; table < TABLE_COUNT; table++) {
       if (tables[table] === 1 && this.#keyspace.indexSource.sizeOf(table) > 0)

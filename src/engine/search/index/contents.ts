@@ -3,7 +3,7 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { latin1 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import type { Arena } from '#storage/data/arena.ts';
-import { clientNameStart } from '#storage/keyspace/databases.ts';
+import { clientNameStart, tableOf } from '#storage/keyspace/databases.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { ValueType } from '#storage/keyspace/record.ts';
 import {
@@ -52,6 +52,8 @@ export class IndexContents {
   /** Every updated document is added to these sets, which belong to running queries. */
   readonly changeTrackers = new Set<DocSet>();
   readonly errors = { failures: 0, lastError: '', lastErrorKey: '' };
+  /** The tables of the documents whose names are too long to index, by key hash. Queries fail while there are any. */
+  readonly longNames = new Map<number, number>();
   readonly #keyspace: Keyspace;
   #peakArenaBytes = 0;
 
@@ -103,8 +105,10 @@ export class IndexContents {
     const { documents, reader } = this;
     let doc = documents.find(key.bytes, key.start, key.end, hash);
     if (doc === NO_DOC) {
+      if (key.length > MAX_KEY_BYTES) this.longNames.delete(hash);
       if (type !== reader.type) return NO_DOC;
       if (key.length > MAX_KEY_BYTES) {
+        this.longNames.set(hash, tableOf(key.bytes, key.start, key.end));
         this.#noteFailure(key, `cannot index a key name of more than ${MAX_KEY_BYTES} bytes`);
         return NO_DOC;
       }

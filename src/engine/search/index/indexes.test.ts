@@ -123,6 +123,18 @@ test('a query fails if a matching document is too large for the FILTER of the in
   expect(() => harness.keys('*')).toThrow(/FILTER of key .large./);
 });
 
+test('queries fail while a document has a name that is too long to index', () => {
+  const harness = filled(1);
+  const name = 'k'.repeat(70_000);
+  const slot = slotOfKey(fromLatin1(name), 0, name.length);
+  for (const remove of [() => harness.delete(name), () => harness.keyspace.dropSlots(slot, slot)]) {
+    harness.put(name, { n: 1 });
+    expect(() => harness.keys('*')).toThrow(/^ERR the index lacks 1 documents/);
+    remove();
+    expect(harness.keys('*')).toEqual(['k0']);
+  }
+});
+
 test('deleted keys count as free at once, and leave no index memory behind', () => {
   const harness = filled(2000);
   const { indexes, keyspace } = harness;
