@@ -19,7 +19,13 @@ test('module data is skipped and counted by type', () => {
   const file = new RdbFile()
     .bytes(247)
     .integer(moduleId('TSDB-TYPE'))
-    .bytes(2, 2, 0)
+    .bytes(2, 2, 5)
+    .string('name')
+    .bytes(0)
+    // A search module without indexes.
+    .bytes(247)
+    .integer(moduleId('ft_index0'))
+    .bytes(2, 2, 2, 0, 0)
     .set('a', '1')
     .expiry(5_000_000);
   for (const key of ['j1', 'j2']) {

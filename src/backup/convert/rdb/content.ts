@@ -13,7 +13,7 @@ export interface ModuleData {
   /** The type name that the module registered, such as `MBbloomCF`. */
   readonly type: string;
   keys: number;
-  /** The number of auxiliary records, which belong to no key. */
+  /** The number of auxiliary records, which belong to no key, that are not empty. */
   others: number;
 }
 

@@ -107,7 +107,7 @@ export class RdbReader {
   readonly #searchNames = new SearchNames();
 
   // The current record.
-  #moduleStrings: SearchNames | undefined;
+  #moduleStrings: Pick<SearchNames, 'readString'> | undefined;
   #database = 0;
   #expiryShiftMs = 0;
   #hasMetadata = false;
@@ -399,10 +399,18 @@ export class RdbReader {
     this.#libraries.set(named.name, { name: named.name, source: copy });
   }
 
+  /** A record without a string holds only counts, such as that of a module which has no index. */
   #moduleAux(type: string): void {
-    this.#module(type).others++;
+    let isCounted = false;
     this.#stage = 'module';
-    this.#moduleStrings = type === REDISEARCH_INDEXES ? this.#searchNames : undefined;
+    this.#moduleStrings = {
+      readString: (input) => {
+        if (type === REDISEARCH_INDEXES) this.#searchNames.readString(input);
+        else input.skipString();
+        if (!isCounted) this.#module(type).others++;
+        isCounted = true;
+      },
+    };
   }
 
   #module(type: string): ModuleData {
