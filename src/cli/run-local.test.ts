@@ -280,13 +280,23 @@ test('a scale-in right after a scale-out is checked against the current data', a
   for (const tag of tags.values()) expect(await client.exists(keysOf(tag))).toBe(400);
 }, 240_000);
 
+test('a snapshotName that cannot be restored stops a new cluster, but not an existing one', async () => {
+  save(cluster('shop', { snapshotName: 'monday' }));
+  const run = local('--once');
+  await run.until('spec.snapshotName is not a Snapshot of an earlier cluster');
+  expect(await run.ended).not.toBe(0);
+  for (const spec of [{}, { snapshotName: 'monday' }]) {
+    save(cluster('shop', spec));
+    expect(await local('--once').ended).toBe(0);
+  }
+});
+
 test('with --once, every other value that the cluster refuses ends the command with exit code 1', async () => {
   save(cluster('shop'));
   expect(await local('--once').ended).toBe(0);
   const refused = [
     [{ dataTiering: { capacity: '1Gi' } }, 'created without data tiering'],
     [{ changeCaptures: [{ name: 'orders', maxBytes: '4Gi' }] }, 'the captures reserve 4Gi'],
-    [{ snapshotName: 'monday' }, 'spec.snapshotName is not a Snapshot of an earlier cluster'],
     [{ parameters: { 'maxmemory-policy': 'newest' } }, "maxmemory-policy 'newest' must be"],
     [{ resources: { limits: { memory: '10Mi' } } }, 'limits.memory 10Mi is less than'],
   ] as const;
