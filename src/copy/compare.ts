@@ -46,6 +46,8 @@ export interface Comparison {
 export interface CompareOptions {
   readonly parallel?: number;
   readonly skipsIndexes?: boolean;
+  /** Required if the source has search indexes and cannot list their aliases. */
+  readonly indexAliases?: readonly string[] | undefined;
   readonly onProgress?: (line: string) => void;
   /** Receives a message about data that cannot be compared. */
   /** Receives the source's keys that differ, before they are compared a second time. */
@@ -120,13 +122,13 @@ export function targetDisturbances(
 /** Compares function libraries and search indexes. */
 export async function compareDefinitions(
   sides: Sides,
-  { skipsIndexes }: CompareOptions,
+  { skipsIndexes, indexAliases }: CompareOptions,
   result: Comparison,
 ): Promise<void> {
   for (const [name, difference] of await retrying(sides, () => compareLibraries(sides)))
     record(result, difference, `function library ${quote(name)}`);
   if (skipsIndexes === true) return;
-  for (const [name, difference] of await retrying(sides, () => compareIndexes(sides)))
+  for (const [name, difference] of await retrying(sides, () => compareIndexes(sides, indexAliases)))
     record(result, difference, `index ${quote(name)}`);
   for (const [name, difference] of await retrying(sides, () => compareDictionaries(sides)))
     record(result, difference, `dictionary ${quote(name)}`);

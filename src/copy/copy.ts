@@ -41,6 +41,7 @@ export interface CopyOptions extends GuardOptions {
    */
   readonly existing: 'refuse' | 'replace' | 'mirror';
   readonly skipsIndexes?: boolean;
+  readonly indexAliases?: readonly string[] | undefined;
   /** The change capture of a Holdfast source, which replaces notifications. */
   readonly capture?: string;
   /** With `capture`: the target has the data that the source had at its promotion, so no scan copies it. */
@@ -87,7 +88,7 @@ class Copy {
       options.capture === undefined
         ? new Changes(sides.source, onWarning)
         : new CapturedChanges(sides, options.capture);
-    this.#guard = new SourceGuard(sides.source, { ...options, onWarning });
+    this.#guard = new SourceGuard(sides, { ...options, onWarning });
   }
 
   async run(): Promise<CopyResult> {
@@ -191,13 +192,19 @@ class Copy {
   }
 
   #copyDefinitions(): Promise<void> {
-    const { existing, skipsIndexes } = this.#options;
+    const { existing, skipsIndexes, indexAliases } = this.#options;
     return retrying(this.#sides, async () => {
       const confirm = this.#guard.begin();
       await copyLibraries(this.#sides, existing === 'mirror', confirm);
       if (skipsIndexes === true) return;
       for (const copy of [copyIndexes, copyDictionaries])
-        await copy(this.#sides, existing !== 'refuse', confirm, (message) => this.#warn(message));
+        await copy(
+          this.#sides,
+          existing !== 'refuse',
+          confirm,
+          (message) => this.#warn(message),
+          indexAliases,
+        );
     });
   }
 

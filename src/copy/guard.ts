@@ -2,14 +2,14 @@
  * Protects the target from a source that has lost data. Every write to the target rests on a read of the source, and
  * the source is checked between the two. Concurrent writes share one check.
  */
-import type { Client } from './client/client.ts';
+import type { Client, Sides } from './client/client.ts';
 import { TransientError } from '#clients/redis/errors.ts';
 import { infoField } from '#clients/redis/info.ts';
 import { CopyError } from './errors.ts';
 import { advance, type Losses, sampleOf } from './losses.ts';
 
-const BLESSED_KEYS_WARNING =
-  'the source protects keys from eviction with BLESS, which is not copied: unless the target has maxmemory-policy noeviction, it can evict them';
+const BLESSED_KEYS =
+  'the source protects keys from eviction with BLESS, which is not copied: set the maxmemory-policy of the target to noeviction, or add --allow-evictions';
 
 /** Rejects unless the reads that have returned so far came from an intact source. */
 export type Confirm = () => Promise<void>;
@@ -25,12 +25,15 @@ export class SourceGuard {
   /** Null before the first check of a new copy. A resumed copy starts with the value of its last run. */
   losses: Losses | null = null;
   readonly #source: Client;
+  readonly #target: Client;
   readonly #options: GuardOptions;
+  #isBlessingChecked = false;
   #running: Promise<unknown> = Promise.resolve();
   #next: Promise<void> | null = null;
 
-  constructor(source: Client, options: GuardOptions) {
+  constructor({ source, target }: Sides, options: GuardOptions) {
     this.#source = source;
+    this.#target = target;
     this.#options = options;
   }
 
@@ -60,9 +63,17 @@ export class SourceGuard {
     this.#next = null;
     const infos = await this.#source.verifyPrimaries();
     if (infos.some((info) => Number(infoField(info, 'blessed_keys')) > 0))
-      this.#options.onWarning(BLESSED_KEYS_WARNING);
+      await this.#checkBlessing();
     this.losses = advance(this.losses, sampleOf(infos));
     this.#judge(this.losses);
+  }
+
+  async #checkBlessing(): Promise<void> {
+    if (this.#isBlessingChecked || this.#options.allowsEvictions === true) return;
+    const infos = await this.#target.verifyPrimaries();
+    if (infos.some((info) => infoField(info, 'maxmemory_policy') !== 'noeviction'))
+      throw new CopyError(BLESSED_KEYS);
+    this.#isBlessingChecked = true;
   }
 
   #judge({ flush, evictedKeys }: Losses): void {

@@ -246,6 +246,7 @@ async function asRedis812({ port }: Side): Promise<Endpoint> {
   const respond = async (server: RedisConnection, words: string[]): Promise<string> => {
     // Holdfast cannot restore the payload of such a set.
     if (words[0] === 'DUMP') return '-ERR no payload\r\n';
+    if (words[0] === 'FT._ALIASLIST') return '-ERR unknown command\r\n';
     const times = words.slice(4).map((name) => (name.startsWith('temporary') ? LATER_MS : -1));
     if (words[0] === 'SPEXPIRETIME') return `*${times.length}\r\n:${times.join('\r\n:')}\r\n`;
     const reply = await server.call(...words);
@@ -300,17 +301,14 @@ test('a set with expiring members is neither copied nor reported as equal', asyn
   }
 });
 
-test.each([
-  ['plain', 0],
-  ['blessed', 1],
-])('a copy of a %s key gives %i warnings about BLESS', async (name, count) => {
+test('keys with BLESS are copied only to a target that cannot evict them', async () => {
   const [source, target] = await Promise.all([redis(), redis()]);
   const endpoint = await asRedis812(source);
-  await run(source, `SET ${name} 1`);
-  const onWarning = vi.fn<(message: string) => void>();
-  expect(await copier({ endpoint }, target)({ onWarning })).toMatchObject({ isComplete: true });
-  expect(onWarning.mock.calls.filter(([message]) => message.includes('BLESS'))).toHaveLength(count);
-  expect(await target.admin.get(name)).toBe('1');
+  await run(source, 'SET blessed 1');
+  await expect(copier({ endpoint }, target)({})).rejects.toThrow(/BLESS.*--allow-evictions/);
+  await run(target, 'CONFIG SET maxmemory-policy noeviction');
+  expect(await copier({ endpoint }, target)({})).toMatchObject({ isComplete: true });
+  expect(await target.admin.get('blessed')).toBe('1');
 });
 
 test('a following cluster is refused as the source, and can be the target of a comparison', async () => {
@@ -367,4 +365,15 @@ test('values whose listpacks differ between servers are copied without RESTORE',
   expect(await copier(source, target)({})).toMatchObject(COMPLETE);
   expect(await target.admin.info('commandstats')).not.toContain('cmdstat_restore');
   expect(await target.admin.xrange('stream', '-', '+')).toEqual([['1-1', ['body', value]]]);
+});
+
+test('the aliases of a source that cannot list them must be named, and are then copied', async () => {
+  const [source, target] = await Promise.all([defaultHoldfast(), defaultHoldfast()]);
+  await run(source, 'FT.CREATE docs SCHEMA t TEXT; FT.ALIASADD live docs');
+  const endpoint = await asRedis812(source);
+  const copy = (indexAliases?: string[]) => copier({ endpoint }, target)({ indexAliases });
+  await expect(copy()).rejects.toThrow('--index-aliases');
+  await expect(copy(['typo'])).rejects.toThrow('no index alias "typo"');
+  expect(await copy(['live'])).toMatchObject(COMPLETE);
+  expect(await target.admin.call('FT._ALIASLIST')).toEqual(['live', 'docs']);
 });

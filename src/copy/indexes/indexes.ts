@@ -4,6 +4,7 @@ import type { Client, Sides } from '#copy/client/client.ts';
 import { type Command, pairsOf, type Value } from '#clients/redis/connection.ts';
 import { type Difference } from '#copy/difference.ts';
 import { ifSupported, orNull, ReplyError } from '#clients/redis/errors.ts';
+import { CopyError } from '#copy/errors.ts';
 import type { Confirm } from '#copy/guard.ts';
 import {
   createArguments,
@@ -20,21 +21,45 @@ interface Index {
   readonly synonyms: Synonyms;
 }
 
-async function indexesOf(client: Client): Promise<Map<string, Index>> {
+/** The names of the source's aliases, for a server that cannot list them. */
+type AliasNames = readonly string[] | undefined;
+
+/** Returns each alias with its index. RediSearch cannot list aliases, but FT.INFO resolves them. */
+async function aliasesOf(
+  client: Client,
+  address: string,
+  named: AliasNames,
+): Promise<(readonly [alias: string, index: string])[]> {
+  const call = <T extends Value>(...command: Command): Promise<T | null> =>
+    orNull(client.call<T>(address, 0, command), ({ code }) => code !== 'NOPERM');
+  const listed = await call<string[]>('FT._ALIASLIST');
+  if (listed !== null) return pairsOf(listed);
+  if (named === undefined) {
+    throw new CopyError(
+      `${client.endpoint.label} cannot list the aliases of its search indexes, and does not report the option PHONETIC: ` +
+        'name the aliases with --index-aliases, which may be "none", and create an index with PHONETIC on the target yourself',
+    );
+  }
+  return await Promise.all(
+    named.map(async (alias) => {
+      const info = await call('FT.INFO', alias);
+      if (info === null) throw new CopyError(`the source has no index alias ${quote(alias)}`);
+      return [alias, indexNameOf(info)] as const;
+    }),
+  );
+}
+
+async function indexesOf(client: Client, named: AliasNames): Promise<Map<string, Index>> {
   const indexes = new Map<string, Index>();
   for (const { address } of client.topology.primaries) {
     const listed = await ifSupported(client.call<string[]>(address, 0, ['FT._LIST']));
     const names = (listed ?? []).filter((name) => !indexes.has(name));
     if (names.length === 0) continue;
-    // RediSearch cannot list aliases.
-    const pairs = await orNull(
-      client.call<string[]>(address, 0, ['FT._ALIASLIST']),
-      ({ code }) => code === 'ERR',
-    );
+    const pairs = await aliasesOf(client, address, named);
     for (const name of names) {
       indexes.set(name, {
         definition: definitionOf(await client.call<Value>(address, 0, ['FT.INFO', name])),
-        aliases: pairsOf(pairs ?? []).flatMap(([alias, index]) => (index === name ? [alias] : [])),
+        aliases: pairs.flatMap(([alias, index]) => (index === name ? [alias] : [])),
         synonyms: synonymsOf(
           await ifSupported(client.call<Value>(address, 0, ['FT.SYNDUMP', name])),
         ),
@@ -68,10 +93,10 @@ function describeSynonyms(synonyms: Synonyms, side: keyof Sides): string | null 
   return `synonym ${quote(word)} of group ${quote(id)} exists only in the ${side}`;
 }
 
-async function pairIndexes({ source, target }: Sides): Promise<IndexPair[]> {
-  const expected = await indexesOf(source);
+async function pairIndexes({ source, target }: Sides, named: AliasNames): Promise<IndexPair[]> {
+  const expected = await indexesOf(source, named);
   if (expected.size === 0) return [];
-  const actual = await indexesOf(target);
+  const actual = await indexesOf(target, []);
   const [{ address }] = target.topology.primaries;
   const pairs: IndexPair[] = [];
   for (const [name, { definition, aliases, synonyms }] of expected) {
@@ -104,9 +129,15 @@ async function pairIndexes({ source, target }: Sides): Promise<IndexPair[]> {
   return pairs;
 }
 
-export async function compareIndexes(sides: Sides): Promise<Map<string, Difference>> {
+export async function compareIndexes(
+  sides: Sides,
+  named: AliasNames,
+): Promise<Map<string, Difference>> {
   const differences = new Map<string, Difference>();
-  for (const { name, difference, missingAliases, missingSynonyms } of await pairIndexes(sides)) {
+  for (const { name, difference, missingAliases, missingSynonyms } of await pairIndexes(
+    sides,
+    named,
+  )) {
     const detail =
       missingAliases.length > 0
         ? `alias ${quote(missingAliases[0])} exists only in the source`
@@ -123,11 +154,12 @@ export async function copyIndexes(
   replaces: boolean,
   confirm: Confirm,
   warn: (message: string) => void,
+  named: AliasNames,
 ): Promise<void> {
   const { target } = sides;
   const [{ address }] = target.topology.primaries;
   const call = (...command: Command): Promise<string> => target.call(address, 0, command);
-  const pairs = await pairIndexes(sides);
+  const pairs = await pairIndexes(sides, named);
   await confirm();
   for (const { name, definition, difference, missingAliases, missingSynonyms } of pairs) {
     const differs = difference?.kind === 'value';

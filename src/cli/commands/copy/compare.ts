@@ -3,7 +3,7 @@ import { wantsJson, writeJson } from '#cli/kube.ts';
 import { CommandError, EXIT, type Subcommand } from '#cli/subcommand.ts';
 import { compareEndpoints } from '#copy/compare.ts';
 import { printComparison, progressPrinter } from './output.ts';
-import { parallelOf, SIDE_OPTIONS, SIDES_HELP, withEndpoints } from './sides.ts';
+import { indexOptionsOf, parallelOf, SIDE_OPTIONS, SIDES_HELP, withEndpoints } from './sides.ts';
 
 export const compare: Subcommand = {
   group: 'migrate',
@@ -19,7 +19,7 @@ export const compare: Subcommand = {
     const print = wantsJson(options) ? writeJson : printComparison;
     const settings = {
       parallel: parallelOf(options),
-      skipsIndexes: options['skip-indexes'] === true,
+      ...indexOptionsOf(options),
       onProgress: progressPrinter(),
     };
     await withEndpoints(options, operands, async (source, target) => {

@@ -10,7 +10,7 @@ import {
 } from '#cli/subcommand.ts';
 import { copyEndpoints, type CopyOptions } from '#copy/copy.ts';
 import { printComparison, printNotice, printWarning, progressPrinter } from './output.ts';
-import { parallelOf, SIDE_OPTIONS, SIDES_HELP, withEndpoints } from './sides.ts';
+import { indexOptionsOf, parallelOf, SIDE_OPTIONS, SIDES_HELP, withEndpoints } from './sides.ts';
 
 const STATE_FILE = 'holdfast-copy.state';
 
@@ -38,7 +38,7 @@ export const copy: Subcommand = {
     },
     'allow-evictions': {
       type: 'boolean',
-      help: 'Continue if the source evicts keys, and delete those keys in the target too.',
+      help: 'Continue if the source evicts keys, and delete those keys in the target too. Also accept that the target can evict keys that the source protects with `BLESS`.',
     },
     capture: {
       type: 'string',
@@ -66,7 +66,7 @@ export const copy: Subcommand = {
       existing: existingOf(options),
       ...captureOf(options),
       allowsEvictions: options['allow-evictions'] === true,
-      skipsIndexes: options['skip-indexes'] === true,
+      ...indexOptionsOf(options),
       untilWritesStop:
         options['writes-stopped'] === true ? () => Promise.resolve() : untilConfirmed,
       onProgress: progressPrinter(),

@@ -1,4 +1,5 @@
 /** Resolves the operands and flags that `copy` and `compare` share. */
+import type { CompareOptions } from '#copy/compare.ts';
 import { readFileSync } from 'node:fs';
 import { printable } from '#base/printable.ts';
 import { loginOf } from '#cli/commands/connect.ts';
@@ -45,6 +46,12 @@ export const SIDE_OPTIONS: Flags = {
   'skip-indexes': {
     type: 'boolean',
     help: 'Neither create nor compare search indexes, synonyms and spelling dictionaries.',
+  },
+  'index-aliases': {
+    type: 'string',
+    value: 'NAMES',
+    help: "The aliases of the source's search indexes, separated by commas, or `none`. Required if the source has indexes and cannot list their aliases, like RediSearch.",
+    fallback: 'those that the source lists',
   },
   parallel: {
     type: 'string',
@@ -135,4 +142,15 @@ async function withEndpoint(
     }
     await work(memberEndpoint(new KubernetesPlatform(kube, config), cluster, login.user, password));
   });
+}
+
+export function indexOptionsOf(
+  options: ParsedFlags,
+): Pick<CompareOptions, 'skipsIndexes' | 'indexAliases'> {
+  const given = options['index-aliases'];
+  const names = given === undefined ? undefined : String(given).split(',');
+  return {
+    skipsIndexes: options['skip-indexes'] === true,
+    indexAliases: given === 'none' ? [] : names,
+  };
 }
