@@ -15,7 +15,7 @@ import { FULL_NODE } from '#storage/data/stream/entries.ts';
 import { EntryContent } from '#storage/data/stream/entry-content.ts';
 import { halfAt } from '#storage/data/stream/id.ts';
 import { NODE_HEADER } from '#storage/data/stream/id-chain.ts';
-import { ID_BYTES, PART } from '#storage/data/stream/parts.ts';
+import { endOfContent, ID_BYTES, PART } from '#storage/data/stream/parts.ts';
 import { ENTRY_BYTES, FIRST_ENTRIES, MAX_ENTRIES } from '#storage/data/stream/pending-entries.ts';
 import { ROOT_BYTES } from '#storage/data/stream/stream.ts';
 
@@ -87,7 +87,7 @@ export class ChainSize {
 
   #addStreamPart(part: ByteRange): void {
     const kind = part.bytes[part.start];
-    const length = part.end - part.start;
+    const length = endOfContent(part) - part.start;
     if (kind === PART.entry) this.#addStreamEntry(part);
     else if (kind === PART.pending) this.#addPending(part);
     else if (kind === PART.ids) this.#addRoot(part);

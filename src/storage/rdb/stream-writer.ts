@@ -17,12 +17,14 @@ const FIXED_NUMBERS = 3;
 const NODE_ENTRIES = 100;
 const NODE_BYTES = 4096;
 
-/** Returns when a consumer was last seen, in milliseconds since the epoch. Stream parts do not include that time. */
+/** Returns when a consumer was last seen, in milliseconds since the epoch. It is used for parts without that time. */
 export type SeenTimes = (group: Uint8Array, consumer: Uint8Array) => number;
 
 interface Consumer {
   readonly name: Uint8Array;
   readonly ids: ByteWriter;
+  /** 0 if the part has no times. */
+  readonly seenAtMs: number;
 }
 
 interface Group {
@@ -82,7 +84,12 @@ export class StreamWriter {
     invariant(group !== undefined, 'a group precedes its consumers and pending entries');
     const consumer = this.#name();
     if (kind === PART.consumer) {
-      group.consumers.set(latin1(consumer), { name: consumer, ids: new ByteWriter() });
+      const seenAtMs = reader.at < end ? viewOf(bytes).getFloat64(reader.at, true) : 0;
+      group.consumers.set(latin1(consumer), {
+        name: consumer,
+        ids: new ByteWriter(),
+        seenAtMs: Number.isFinite(seenAtMs) ? seenAtMs : 0,
+      });
       return;
     }
     const { at } = reader;
@@ -95,7 +102,7 @@ export class StreamWriter {
     group.pendingCount++;
   }
 
-  /** Writes the complete stream. Without `seenAtMs`, the consumers have the seen time 0. */
+  /** Writes the complete stream. Without `seenAtMs`, a consumer whose part has no times has the seen time 0. */
   finish(out: ByteWriter, seenAtMs: SeenTimes = () => 0): void {
     this.#endNode();
     writeLength(out, this.#nodeCount);
@@ -123,7 +130,7 @@ export class StreamWriter {
     writeLength(out, consumers.size);
     for (const consumer of consumers.values()) {
       writeBytes(out, consumer.name, consumer.name.length);
-      out.bigInt64(BigInt(Math.floor(seenAtMs(name, consumer.name))));
+      out.bigInt64(BigInt(Math.floor(consumer.seenAtMs || seenAtMs(name, consumer.name))));
       writeLength(out, consumer.ids.length / ID_BYTES);
       out.raw(consumer.ids.bytes, 0, consumer.ids.length);
     }

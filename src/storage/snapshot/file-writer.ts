@@ -3,6 +3,7 @@
  * block (the head), which has the metadata. After the caller has written all records to `records`, `finish` writes the
  * last block (the trailer), which has the counts and the digest.
  */
+import { CONSUMER_TIMES_LEVEL } from '#storage/data/stream/parts.ts';
 import {
   digestOfLibraries,
   FOLLOWING,
@@ -38,6 +39,7 @@ export class FileWriter {
     this.out = new BlockWriter(emit, BLOCK_DATA);
     this.out.head(encodeHead(head), BLOCK_HEAD);
     this.records = new RecordWriter(this.out);
+    this.records.keepsConsumerTimes = head.formatLevel >= CONSUMER_TIMES_LEVEL;
     this.records.content.addSum(digestOfLibraries(head.libraries, FUNCTIONS));
     this.records.content.addSum(digestOfLibraries(head.scripts ?? NO_LIBRARIES, SCRIPTS));
     this.records.content.addSum(

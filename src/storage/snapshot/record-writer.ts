@@ -43,6 +43,7 @@ const PIECE_BYTES = 32 * 1024;
 export class RecordWriter implements ScanVisitor, ElementVisitor {
   records = 0;
   elements = 0;
+  keepsConsumerTimes = false;
   readonly content = new ContentDigest();
   readonly #out: BlockWriter;
   /** For the open part: the offset of its count (0 if no part is open), its element count and its value. */

@@ -4,16 +4,18 @@
  *
  *     0  ids        last id, highest deleted id, entries added (f64)
  *     1  group      name, last delivered id, entries read (f64)
- *     2  consumer   group, name
+ *     2  consumer   group, name, and optionally the seen time and the active time (f64, ms)
  *     3  pending    group, consumer, id, delivered at (f64, ms), deliveries
  *     4  entry      id, content: field count, then each field and its value
  *
  * Ids are 16 big-endian bytes. Names, fields and values have a length prefix. Lengths and counts are LEB128 integers. A
- * group precedes its consumers, which precede their pending entries.
+ * group precedes its consumers, which precede their pending entries. A consumer's times differ between members, so
+ * digests exclude them.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteReader, ByteWriter, TruncatedError } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
+import { LebReader } from '#base/leb.ts';
 import type { StreamEntries } from './entries.ts';
 import { LOWEST, StreamId } from './id.ts';
 import { ANY_CONSUMER } from './pending-entries.ts';
@@ -21,6 +23,21 @@ import type { Stream } from './stream.ts';
 
 export const PART = { ids: 0, group: 1, consumer: 2, pending: 3, entry: 4 } as const;
 export const ID_BYTES = 16;
+/** The format level from which snapshots have the times of consumers. */
+export const CONSUMER_TIMES_LEVEL = 9;
+const TIMES_BYTES = 16;
+
+const names = new LebReader();
+
+/** Returns the end of a part, or the start of its times if it is a consumer that has them. */
+export function endOfContent({ bytes, start, end }: ByteRange): number {
+  if (bytes[start] !== PART.consumer) return end;
+  names.bytes = bytes;
+  names.at = start + 1;
+  names.skip();
+  names.skip();
+  return names.at + TIMES_BYTES === end ? names.at : end;
+}
 
 /** Receives a part, which is valid until the next call. */
 type PartVisitor = (part: ByteRange) => void;
@@ -46,10 +63,18 @@ export class PartMaker {
     return this.end();
   }
 
-  consumer(group: ByteRange, name: ByteRange): ByteRange {
+  consumer(
+    group: ByteRange,
+    name: ByteRange,
+    times: { readonly seenAtMs: number; readonly activeAtMs: number } | null = null,
+  ): ByteRange {
     this.#begin(PART.consumer);
     this.string(group);
     this.string(name);
+    if (times !== null) {
+      this.#writer.float64(times.seenAtMs);
+      this.#writer.float64(times.activeAtMs);
+    }
     return this.end();
   }
 
@@ -102,9 +127,9 @@ export class StreamPartWriter {
   readonly #owner = new ByteRange();
 
   /** Emits all parts of the open stream. */
-  emit(stream: Stream, visit: PartVisitor): void {
+  emit(stream: Stream, visit: PartVisitor, hasTimes = false): void {
     const { groups, entries } = stream;
-    this.#emitGroups(stream, visit);
+    this.#emitGroups(stream, visit, hasTimes);
     for (let more = groups.goTo(0); more; more = groups.next()) {
       const { pending } = groups;
       for (let is = pending.seek(LOWEST, ANY_CONSUMER); is; is = pending.next(ANY_CONSUMER)) {
@@ -117,9 +142,9 @@ export class StreamPartWriter {
   }
 
   /** Emits all parts except entries and pending entries. */
-  emitHead(stream: Stream, visit: PartVisitor): void {
+  emitHead(stream: Stream, visit: PartVisitor, hasTimes = false): void {
     visit(this.#ids(stream));
-    this.#emitGroups(stream, visit);
+    this.#emitGroups(stream, visit, hasTimes);
   }
 
   /** Encodes the current pending entry. */
@@ -144,12 +169,12 @@ export class StreamPartWriter {
     return this.#maker.ids(lastId, maxDeletedId, entriesAdded);
   }
 
-  #emitGroups({ groups }: Stream, visit: PartVisitor): void {
+  #emitGroups({ groups }: Stream, visit: PartVisitor, hasTimes: boolean): void {
     const maker = this.#maker;
     for (let more = groups.goTo(0); more; more = groups.next()) {
       visit(maker.group(groups.name, groups.lastDeliveredId, groups.entriesRead));
       for (let is = groups.goToConsumer(0); is; is = groups.nextConsumer()) {
-        visit(maker.consumer(groups.name, groups.consumerName));
+        visit(maker.consumer(groups.name, groups.consumerName, hasTimes ? groups : null));
       }
     }
   }
@@ -244,6 +269,10 @@ class PartReader {
     this.#readBytes();
     if (groups.findConsumer(this.#bytes, this.#start, this.#end)) return false;
     groups.createConsumer(this.#bytes, this.#start, this.#end, 0);
+    if (this.#reader.left === TIMES_BYTES) {
+      groups.setSeen(this.#count());
+      groups.setActive(this.#count());
+    }
     return true;
   }
 

@@ -24,7 +24,8 @@
  *
  * This definition must never change: digests from different releases must be comparable.
  */
-import type { ByteRange } from '#base/byte-range.ts';
+import { ByteRange } from '#base/byte-range.ts';
+import { endOfContent } from '#storage/data/stream/parts.ts';
 import { CHUNK_BYTES, type ValueType } from '#storage/keyspace/record.ts';
 import type { ElementVisitor } from '#storage/keyspace/types/element-visitor.ts';
 
@@ -71,6 +72,8 @@ export interface DigestKeyState {
 export function newKeyState(): DigestKeyState {
   return { h1: 0, h2: 0, h3: 0, h4: 0 };
 }
+
+const digestedPart = new ByteRange();
 
 export class ContentDigest implements ElementVisitor {
   /** XOR of all that was added. */
@@ -175,7 +178,8 @@ export class ContentDigest implements ElementVisitor {
   }
 
   addPart(part: ByteRange): void {
-    this.addMember(part);
+    digestedPart.set(part.bytes, part.view, part.start, endOfContent(part));
+    this.addMember(digestedPart);
   }
 
   /** Adds the list element at `index`. */

@@ -75,7 +75,8 @@ export const EFFECT = {
   streamConsumerDelete: 29,
   /**
    * key, group, consumer, delivered at (ms), entries read, count, 1 if they are acknowledged: delivers to the consumer
-   * the `count` entries after the last delivered one.
+   * the `count` entries after the last delivered one. With a count of 0, the two numbers are the consumer's seen time and
+   * active time, which a member below format level 9 ignores.
    */
   streamDeliver: 30,
   /**

@@ -11,6 +11,7 @@ import { EFFECT, type EffectWriter } from './effects.ts';
 const WRONG_FORM = 'a value is recorded in the element form of its type';
 
 export abstract class ElementRecorder implements ElementVisitor {
+  keepsConsumerTimes = false;
   protected readonly recorder: EffectWriter;
   protected readonly key = new ByteRange();
   protected encoding = 0;

@@ -24,7 +24,7 @@ export interface LargeValue {
  * After `begin`, each part of the value follows exactly once, in any order. String chunks (content-digest.ts) and list
  * elements come with their index. Other records and parts of other values may be interleaved.
  */
-export interface ScanVisitor {
+export interface ScanVisitor extends Pick<ElementVisitor, 'keepsConsumerTimes'> {
   /** Receives a record with its complete value. */
   whole(record: RecordReader): void;
   /** Starts a record whose entire value needs at most `valueBytes` bytes. Returns the visitor for that value. */

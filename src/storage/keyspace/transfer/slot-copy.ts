@@ -203,6 +203,7 @@ export class SlotCopy {
   #beginElements({ type, key, encoding, expiresAtMs }: RecordReader): ElementRecorder {
     const elements = (this.#elements[type] ??= DECLARATIONS[type].createRecorder(this.#recorder));
     this.#needs(levelOfType(type));
+    elements.keepsConsumerTimes = true;
     elements.begin(key, encoding, expiresAtMs);
     return elements;
   }

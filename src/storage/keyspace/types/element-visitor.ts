@@ -7,6 +7,8 @@ import type { ByteRange } from '#base/byte-range.ts';
  * `addElement`.
  */
 export interface ElementVisitor {
+  /** True if the parts of a stream should include the times of its consumers. */
+  readonly keepsConsumerTimes?: boolean;
   addString(value: ByteRange): void;
   addSize(size: number): void;
   addField(field: ByteRange, value: ByteRange): void;

@@ -44,7 +44,7 @@ export class StreamCopy extends PartCopy {
     const { groups } = stream;
     const { pending } = groups;
     const parts = this.#parts;
-    parts.emitHead(stream, (part) => elements.addPart(part));
+    parts.emitHead(stream, (part) => elements.addPart(part), elements.keepsConsumerTimes);
     for (let more = groups.goTo(0); more; more = groups.next()) {
       for (let is = pending.seek(LOWEST, ANY_CONSUMER); is; is = pending.next(ANY_CONSUMER)) {
         elements.addPart(parts.pending(stream));

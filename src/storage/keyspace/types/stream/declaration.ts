@@ -30,7 +30,7 @@ export const streamType: CollectionDeclaration<StreamApis> = {
 
   visitElements({ values: { stream } }, visitor) {
     visitor.addSize(stream.size);
-    parts.emit(stream, (part) => visitor.addPart(part));
+    parts.emit(stream, (part) => visitor.addPart(part), visitor.keepsConsumerTimes);
   },
 
   read: (source, _index, sink) => sink.addPart(source.first()),

@@ -180,6 +180,7 @@ export class StreamEffects implements EffectHandler {
         const acknowledged = reader.uint8() === 1;
         groups.deliverNext(bytes, keyStart, keyEnd, count, acknowledged, atMs, entriesRead);
         groups.sawConsumer(atMs);
+        if (count === 0) groups.servedConsumer(entriesRead);
         return true;
       }
       case EFFECT.streamGive: {
@@ -187,7 +188,7 @@ export class StreamEffects implements EffectHandler {
         this.#readId(id);
         const atMs = reader.float64();
         groups.assignPending(bytes, keyStart, keyEnd, id, atMs, reader.leb128());
-        groups.sawConsumer(this.#store.nowMs);
+        groups.sawConsumer(Math.max(groups.seenAtMs, atMs));
         return true;
       }
       case EFFECT.streamAcknowledge:

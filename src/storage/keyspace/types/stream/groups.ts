@@ -9,10 +9,9 @@
  *
  * A method that changes something takes the key of the open stream and applies to the selected group or consumer.
  *
- * A consumer's seen time and active time (XINFO CONSUMERS) are local to this member: they are not in the log, snapshots
- * or digests. A read that finds no entries therefore logs nothing, unless it names a new consumer, whose creation is
- * logged. If this member has served no request of a consumer, the seen time is when the member applied the consumer's
- * creation. For a consumer loaded from a snapshot, it is when the seen time is first requested.
+ * A consumer's seen time and active time (XINFO CONSUMERS) are not part of digests. As in Redis, a read that finds no
+ * entries updates only this member's seen time, and other members derive the times from the logged deliveries. Snapshots
+ * and slot migrations carry both. If a consumer was loaded without them, the seen time is when it is first requested.
  */
 import { ByteRange } from '#base/byte-range.ts';
 import {
@@ -126,7 +125,7 @@ export class StreamGroups {
 
   /** Milliseconds since the epoch. */
   get seenAtMs(): number {
-    // The consumer was loaded from a snapshot.
+    // The consumer was loaded without its times.
     if (this.#groups.seenAtMs === 0) this.#groups.setSeen(this.#store.nowMs);
     return this.#groups.seenAtMs;
   }

@@ -2,7 +2,7 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import { unreachable } from '#base/invariant.ts';
 import { LebReader } from '#base/leb.ts';
-import { PART } from '#storage/data/stream/parts.ts';
+import { endOfContent, PART } from '#storage/data/stream/parts.ts';
 import { EFFECT, type EffectWriter } from '#storage/keyspace/effects/effects.ts';
 
 const ID_BYTES = 16;
@@ -24,8 +24,9 @@ export function recordPart(
   key: Uint8Array,
   keyStart: number,
   keyEnd: number,
-  { bytes, view, start, end }: ByteRange,
+  part: ByteRange,
 ): void {
+  const { bytes, view, start, end } = part;
   const kind = bytes[start] as (typeof PART)[keyof typeof PART];
   const { writer } = recorder;
   let at = start + 1;
@@ -41,7 +42,13 @@ export function recordPart(
       recorder.view(view, at + ID_BYTES, end);
       return;
     case PART.consumer:
+      writer.view(view, at, endOfContent(part));
+      if (endOfContent(part) === end) return;
+      // A delivery of no entries, whose two numbers are the consumer's times.
+      recorder.begin(EFFECT.streamDeliver, key, keyStart, keyEnd);
       writer.view(view, at, end);
+      recorder.integer(0);
+      recorder.uint8(0);
       return;
     case PART.group:
       at = endOfNames(bytes, at, 1);

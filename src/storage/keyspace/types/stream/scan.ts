@@ -57,9 +57,13 @@ export class StreamScan extends OpenValue {
     this.#stream = stream;
     const { groups, entries } = stream;
     stream.open(this.address);
-    this.#parts.emitHead(stream, ({ bytes, start, end }) => {
-      this.#head.push(bytes.slice(start, end));
-    });
+    this.#parts.emitHead(
+      stream,
+      ({ bytes, start, end }) => {
+        this.#head.push(bytes.slice(start, end));
+      },
+      opening.visitor?.keepsConsumerTimes,
+    );
     for (let more = groups.goTo(0); more; more = groups.next()) {
       if (groups.pendingCount === 0) continue;
       const { bytes, start, end } = groups.name;
