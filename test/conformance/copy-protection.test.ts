@@ -246,7 +246,7 @@ async function asRedis812({ port }: Side): Promise<Endpoint> {
   const respond = async (server: RedisConnection, words: string[]): Promise<string> => {
     // Holdfast cannot restore the payload of such a set.
     if (words[0] === 'DUMP') return '-ERR no payload\r\n';
-    if (words[0] === 'FT._ALIASLIST') return '-ERR unknown command\r\n';
+    if (/^FT\._(ALIAS|DICT)LIST$/.test(words[0])) return '-ERR unknown command\r\n';
     const times = words.slice(4).map((name) => (name.startsWith('temporary') ? LATER_MS : -1));
     if (words[0] === 'SPEXPIRETIME') return `*${times.length}\r\n:${times.join('\r\n:')}\r\n`;
     const reply = await server.call(...words);
@@ -376,4 +376,12 @@ test('the aliases of a source that cannot list them must be named, and are then 
   await expect(copy(['typo'])).rejects.toThrow('no index alias "typo"');
   expect(await copy(['live'])).toMatchObject(COMPLETE);
   expect(await target.admin.call('FT._ALIASLIST')).toEqual(['live', 'docs']);
+});
+
+test('a source that uses dictionaries but cannot list them is not reported as equal', async () => {
+  const [source, target] = await Promise.all([defaultHoldfast(), redis()]);
+  await run(source, 'FT.DICTADD slang yo');
+  const copy = copier({ endpoint: await asRedis812(source) }, target);
+  expect(await copy()).toMatchObject({ isComplete: false, examples: [{ kind: 'unknown' }] });
+  expect(await copy({ skipsIndexes: true })).toMatchObject(COMPLETE);
 });

@@ -6,7 +6,7 @@ import type { Difference } from '#copy/difference.ts';
 import { ifSupported, orNull, ReplyError } from '#clients/redis/errors.ts';
 import { NoDatabaseError } from '#copy/errors.ts';
 import type { Confirm } from '#copy/guard.ts';
-import { isPortablePayload } from '#storage/rdb/portability.ts';
+import { isPortablePayload } from '#storage/rdb/encodings/portability.ts';
 import { BLOOM_FILTER, fullBytesOf } from './bloom.ts';
 import { findHiddenExpiry } from './hidden-expiry.ts';
 import { JSON_DOCUMENT } from './json.ts';

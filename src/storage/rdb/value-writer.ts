@@ -8,11 +8,11 @@ import { invariant } from '#base/invariant.ts';
 import { hasCodec, MODULE_CODECS, type ModuleName, type ModuleWriter } from './modules/codecs.ts';
 import { writeLength } from './lengths.ts';
 import { endPayload } from './payload.ts';
-import { isPortablePart } from './portability.ts';
+import { isPortablePart } from './encodings/portability.ts';
 import { type SeenTimes, StreamWriter } from './stream-writer.ts';
 import { RDB_TYPE, STREAM_TYPES, WRITTEN_RDB_TYPES } from './value-types.ts';
 
-/** Redis and Valkey reject a payload of this version instead of crashing on it (portability.ts). Holdfast accepts it. */
+/** Redis and Valkey reject a payload of this version instead of crashing on it (encodings/portability.ts). Holdfast accepts it. */
 const UNPORTABLE_VERSION = 79;
 
 export class ValueWriter {

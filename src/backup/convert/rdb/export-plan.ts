@@ -29,7 +29,7 @@ export interface RdbPlan {
   readonly libraries: LibraryMap;
   /** The number of hashes that lose field expiry times because the RDB version cannot store them. */
   readonly hashesWithoutTimes: number;
-  /** The number of streams that the file omits (`#storage/rdb/portability.ts`). */
+  /** The number of streams that the file omits (`#storage/rdb/encodings/portability.ts`). */
   readonly unportableStreams: number;
   /** Maps each storage index to the database number that clients see (`#storage/keyspace/databases.ts`). */
   readonly databaseIn: readonly number[];

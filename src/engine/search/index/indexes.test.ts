@@ -135,6 +135,15 @@ test('queries fail while a document has a name that is too long to index', () =>
   }
 });
 
+test('a shape with too many vertices fails only the queries on its field', () => {
+  const harness = new IndexHarness('SCHEMA n NUMERIC g GEOSHAPE FLAT');
+  const ring = Array.from({ length: 5000 }, (_, i) => `${i} ${i % 2}`).join(',');
+  harness.put('border', { n: 1, g: `POLYGON((${ring},0 0))` });
+  expect(harness.keys('@n==1')).toEqual(['border']);
+  const parameters = 'PARAMS 2 p POLYGON((0\t0,9\t0,9\t9,0\t0))';
+  expect(() => harness.search('@g:[INTERSECTS $p]', parameters)).toThrow(/key .border./);
+});
+
 test('deleted keys count as free at once, and leave no index memory behind', () => {
   const harness = filled(2000);
   const { indexes, keyspace } = harness;

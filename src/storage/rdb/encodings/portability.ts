@@ -6,10 +6,15 @@
 import type { ByteRange } from '#base/byte-range.ts';
 import { LebReader } from '#base/leb.ts';
 import { ID_BYTES, PART } from '#storage/data/stream/parts.ts';
-import { DamagedError, EndOfInputError, TooLargeError, UnsupportedValueError } from './damage.ts';
-import { TIME_BYTES } from './expiring-row.ts';
-import { readPayload } from './payload.ts';
-import { RDB_TYPE } from './value-types.ts';
+import {
+  DamagedError,
+  EndOfInputError,
+  TooLargeError,
+  UnsupportedValueError,
+} from '#storage/rdb/damage.ts';
+import { TIME_BYTES } from '#storage/rdb/expiring-row.ts';
+import { readPayload } from '#storage/rdb/payload.ts';
+import { RDB_TYPE } from '#storage/rdb/value-types.ts';
 
 const AMBIGUOUS_LENGTHS: readonly number[] = [16_378, 2_097_146, 268_435_450];
 
