@@ -7,7 +7,7 @@
 import { describeLocation } from '#api/backups.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
-import { SERVED_PHASES } from '#api/restore-rules.ts';
+import { SERVED_PHASES } from '#api/rules/restore.ts';
 import { residentBytesOf, restoreLimits } from '#protocol/backup/fit.ts';
 import { hasManifestEnding } from '#protocol/backup/names.ts';
 import type { CheckTask, MemoryLimits, RestoreTask } from '#protocol/backup/task.ts';
