@@ -46,7 +46,7 @@ export function eventLine(event: ClusterEvent): string | null {
     case 'stuck':
       return `${event.name} is stuck: it failed its liveness probe`;
     case 'damaged':
-      return `${event.member} has damaged data (${event.code}); the data is kept in ${event.keptIn}, and the member is rebuilt from the others`;
+      return `${event.member} has damaged data (${event.code}); the data is kept in ${event.keptIn} while there is space, and the member is rebuilt from the others`;
     case 'membership':
       return `${event.member || event.memberId} ${MEMBERSHIP[event.change]}`;
     case 'exited': {

@@ -41,6 +41,7 @@ const STATUS: MemberStatus = {
   slots: ['0-16383'],
   settingsRevision: 3,
   refusedUsers: [],
+  clockSkewMs: 0,
   quorum: true,
   furtherKeys: 0,
   keys: 0,

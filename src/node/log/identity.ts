@@ -217,8 +217,11 @@ function newSelf(): Self {
   return { memberId, former: '', settingAside: false };
 }
 
+/** The start of the name of each folder with the data of a former memberId. */
+export const SET_ASIDE_PREFIX = 'removed-';
+
 function archiveDirectory(directory: string, memberId: string): string {
-  return path.join(directory, `removed-${memberId}`);
+  return path.join(directory, SET_ASIDE_PREFIX + memberId);
 }
 
 /** Archives the files of the former memberId. Idempotent, because any step may have completed before a crash. */

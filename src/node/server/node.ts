@@ -430,6 +430,7 @@ export class Node implements AdminNode {
       ticked: ({ raft, host }, nowMs) => {
         this.#peers.tick(raft, nowMs);
         this.#sentinel?.tick();
+        if (raft.leaderId !== '') this.#storage.reclaimSpace(nowMs);
         const { clientMemory } = host;
         clientMemory.measureFreeBytes ??= () => {
           garbage.check(clock.monotonicMs(), clientMemory.fixedBytes, clientMemory.isStarved);

@@ -31,6 +31,7 @@ import { optimizeEarlyIfBusy } from './compiler-tuning.ts';
 import { newestSnapshot } from '#node/shard/snapshots/restore.ts';
 import { EncryptionKeys } from './encryption-keys.ts';
 import { logFilesOf } from './log-files.ts';
+import { SetAsideData } from './set-aside-data.ts';
 
 /** The disk belongs to a shard, but its log or its initial snapshot is missing. */
 class LogLostError extends Error {
@@ -43,6 +44,9 @@ class LogLostError extends Error {
     );
   }
 }
+
+/** The log measures the free space at this interval. */
+const SPACE_CHECK_MS = 1000;
 
 export interface StorageEvents {
   /** See `Disk` (shard/ports.ts). */
@@ -74,6 +78,9 @@ export class Storage {
   /** Null if data is written unencrypted. */
   readonly keys: EncryptionKeys | null;
   readonly #ioPath: IoPath;
+  readonly #setAside: SetAsideData;
+  /** The monotonic time of the next check whether the set-aside data must be deleted. */
+  #spaceCheckMs = 0;
   /** Null until the first use. */
   #logFiles: Files | null = null;
   #opened: OpenedStorage | null = null;
@@ -87,6 +94,7 @@ export class Storage {
     const { encryptionKeyFile } = options;
     this.#options = options;
     this.#ioPath = ioPath;
+    this.#setAside = new SetAsideData(log);
     this.#logger = log;
     this.#clock = clock;
     this.#events = events;
@@ -113,6 +121,16 @@ export class Storage {
     }
     const { bavail, blocks, bsize } = statfsSync(this.#options.dataDir);
     return { healthy: true, freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+  }
+
+  /** Frees the space of removed members if this one needs it. Call it at each tick while the shard has a leader. */
+  reclaimSpace(nowMs: number): void {
+    if (this.#setAside.isEmpty || this.#opened === null || nowMs < this.#spaceCheckMs) return;
+    this.#spaceCheckMs = nowMs + SPACE_CHECK_MS;
+    const { log, snapshots } = this.#opened;
+    const snapshotBytes = snapshots.files.at(-1)?.sizeBytes ?? 0;
+    const neededBytes = 2 * (snapshotBytes + reserveFor(this.#options.segmentBytes));
+    void this.#setAside.check(log.freeBytes - neededBytes);
   }
 
   /** See {@link SyncMedian.sample}. */
@@ -176,6 +194,8 @@ export class Storage {
 
   /** Opens or creates the log and the snapshot folder. Rejects with the errors of {@link openLog}. */
   async open(): Promise<OpenedStorage> {
+    const { dataDir, segmentBytes } = this.#options;
+    this.#setAside.open(dataDir, this.space.freeBytes, 2 * reserveFor(segmentBytes));
     const keys = this.keys?.ring ?? NO_KEYS;
     const snapshots = openSnapshots({
       directory: this.#snapshotDirectory,

@@ -28,7 +28,7 @@ export function rebuildEvents(view: ClusterView): readonly EventInput[] {
     if (step?.step !== 'set-aside' || step.reason !== 'damaged') return [];
     const { member, memberId } = step;
     const code = members.find(({ name }) => name === member)?.status?.damage?.code ?? '';
-    const note = `${member} has damaged data (${code}) and is rebuilt from the other members; the data is kept in removed-${memberId} on its volume`;
+    const note = `${member} has damaged data (${code}) and is rebuilt from the other members; the data is kept in removed-${memberId} on its volume until the member needs the space`;
     return [
       { type: 'Warning', reason: 'DataDamaged', action: 'Replace', note, occasion: memberId },
     ];
