@@ -145,12 +145,12 @@ test('per shard the higher term wins, then the higher version; per slot the high
   expect(map.ownerOf(49)?.shard).toBe('0001');
   expect(map.ownerOf(50)?.shard).toBe('0002');
   expect(map.ownerOf(150)).toBe(null);
-  expect(map.rangesOf('0001')).toEqual([[0, 49]]);
-  expect(map.rangesOf('0002')).toEqual([[50, 149]]);
+  expect(map.rangesBy('shard').get('0001')).toEqual([[0, 49]]);
+  expect(map.rangesBy('shard').get('0002')).toEqual([[50, 149]]);
   expect(map.currentEpoch()).toBe(2);
   // The source drops the slots that the target now owns.
   map.apply(shard('0001', [{ first: 0, last: 49, epoch: 1 }], { term: 2, version: 2 }));
-  expect(map.rangesOf('0001')).toEqual([[0, 49]]);
+  expect(map.rangesBy('shard').get('0001')).toEqual([[0, 49]]);
 });
 
 test('coverage counts slots with an owner and slots whose owner has a primary', () => {

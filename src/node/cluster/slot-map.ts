@@ -11,7 +11,11 @@
  */
 import { SLOT_COUNT } from '#base/slot.ts';
 import { descriptorBytes } from '#protocol/slots/descriptor.ts';
-import type { MemberDescriptor, ShardDescriptor } from '#protocol/slots/descriptor.ts';
+import type {
+  AssignedRange,
+  MemberDescriptor,
+  ShardDescriptor,
+} from '#protocol/slots/descriptor.ts';
 
 export interface Coverage {
   /** Slots that have an owner. */
@@ -29,12 +33,16 @@ export class SlotMap {
   /** The shard that owns each slot, or null if no owner is known. */
   #owners: (ShardDescriptor | null)[] | null = null;
   #coverage: Coverage | null = null;
+  /** For each slot, the highest epoch that was ever claimed or handed over, and its shard. Null until the first. */
+  #latest: { readonly epochs: Float64Array; readonly shards: string[] } | null = null;
 
   /** Stores `descriptor` if it is newer than the known descriptor of its shard. Returns true if it was stored. */
   apply(descriptor: ShardDescriptor): boolean {
     const known = this.#shards.get(descriptor.shard);
     if (known !== undefined && compareDescriptors(known, descriptor) >= 0) return false;
     this.#shards.set(descriptor.shard, descriptor);
+    if (known !== undefined && !isSameSlots(known.slots, descriptor.slots))
+      for (const range of known.slots) this.expect(known.shard, range);
     this.revision++;
     this.#owners = null;
     this.#coverage = null;
@@ -62,19 +70,45 @@ export class SlotMap {
     return this.#owners[slot];
   }
 
-  /**
-   * Returns the slots that `shard` owns as ascending inclusive ranges, excluding claims that another shard supersedes.
-   */
-  rangesOf(shard: string): (readonly [number, number])[] {
-    return this.rangesBy('shard').get(shard) ?? [];
+  /** Records that `shard` has owned these slots or is about to, although its descriptor may not claim them. */
+  expect(shard: string, { first, last, epoch }: AssignedRange): void {
+    const { epochs, shards } = (this.#latest ??= {
+      epochs: new Float64Array(SLOT_COUNT),
+      shards: Array<string>(SLOT_COUNT).fill(''),
+    });
+    for (let slot = first; slot <= last; slot++) {
+      if (epoch < epochs[slot]) continue;
+      epochs[slot] = epoch;
+      shards[slot] = shard;
+    }
   }
 
-  /** Like {@link rangesOf}, for all shards, by name or by the primary's memberId. Omits a shard if that is empty. */
-  rangesBy(key: 'shard' | 'primary'): Map<string, [number, number][]> {
+  /**
+   * Returns the shard to which clients are sent for `slot`. Unlike {@link ownerOf}, it has no holes during a migration,
+   * when the source no longer claims the slot and the claim of the target has not arrived.
+   */
+  advertisedOwnerOf(slot: number): ShardDescriptor | null {
+    const owner = this.ownerOf(slot);
+    const latest = this.#latest;
+    if (latest === null || latest.shards[slot] === owner?.shard) return owner;
+    const expected = this.#shards.get(latest.shards[slot]);
+    if (expected === undefined || expected.members.length === 0) return owner;
+    const claim = owner?.slots.find(({ first, last }) => first <= slot && slot <= last);
+    return latest.epochs[slot] > (claim?.epoch ?? 0) ? expected : owner;
+  }
+
+  /**
+   * Returns the slots of each shard as ascending inclusive ranges, by name or by the primary's memberId. It excludes
+   * claims that another shard supersedes, and omits a shard whose key is empty.
+   */
+  rangesBy(
+    key: 'shard' | 'primary',
+    ownerOf = (slot: number): ShardDescriptor | null => this.ownerOf(slot),
+  ): Map<string, [number, number][]> {
     const all = new Map<string, [number, number][]>();
     for (let first = 0, end = 0; first < SLOT_COUNT; first = end) {
-      const owner = this.ownerOf(first);
-      while (end < SLOT_COUNT && this.ownerOf(end) === owner) end++;
+      const owner = ownerOf(first);
+      while (end < SLOT_COUNT && ownerOf(end) === owner) end++;
       if (owner === null || owner[key] === '') continue;
       const ranges = all.get(owner[key]) ?? [];
       ranges.push([first, end - 1]);
@@ -134,6 +168,12 @@ export function compareDescriptors(a: ShardDescriptor, b: ShardDescriptor): numb
   if (a.version !== b.version) return a.version - b.version;
   if (a === b) return 0;
   return compareBytes(descriptorBytes(a), descriptorBytes(b));
+}
+
+function isSameSlots(a: readonly AssignedRange[], b: readonly AssignedRange[]): boolean {
+  const isSame = ({ first, last, epoch }: AssignedRange, at: number): boolean =>
+    first === b[at].first && last === b[at].last && epoch === b[at].epoch;
+  return a.length === b.length && a.every(isSame);
 }
 
 function compareBytes(a: Uint8Array, b: Uint8Array): number {

@@ -546,10 +546,12 @@ export class Member implements MemberState {
       migrationState: (state) => {
         if (state === null) this.slotMigration.ledger.forget();
         else this.slotMigration.ledger.load(state);
+        this.slotMigration.announceReleases();
       },
       migrationEntry: (payload) => {
         const { ranges } = this.ownership;
         const shardTimeMs = this.slotMigration.ledger.apply(payload);
+        this.slotMigration.announceReleases();
         this.slotMigration.migrations.active = true;
         this.#clients.waits.release('migration');
         if (ranges !== this.ownership.ranges) this.#clients.migrationWaiters.slotsLeft();

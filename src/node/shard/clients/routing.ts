@@ -44,6 +44,9 @@ export class Routing {
     // Pub/Sub needs neither the keyspace nor the primary: every member of the shard serves its channels.
     if (entry.isAboutChannels) {
       if (slot < 0 || host.owns(slot)) return null;
+      // The source names this shard as the owner before the import has ended.
+      const isMigrating = this.#migrations.active && this.#member.state === 'primary';
+      if (isMigrating && host.migrationWaiters.holds(session, entry, slot, false)) return PARK;
       return this.#routes.toOwner(slot, session.connection.listener);
     }
     const changes = write || (entry.isExec ? session.transaction : entry).mayReplicate;

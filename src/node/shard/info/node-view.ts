@@ -161,10 +161,11 @@ export class NodeView implements NodePort {
 
   /** `ok` when every slot has an owner with a known primary. */
   get clusterState(): 'ok' | 'fail' {
+    const slots = this.#slotsByShard();
     let covered = 0;
     for (const descriptor of this.#options.map.shards()) {
       if (this.#primaryOf(descriptor) === '') continue;
-      for (const [first, last] of this.#slotsOf(descriptor)) covered += last - first + 1;
+      for (const [first, last] of slots.get(descriptor.shard) ?? []) covered += last - first + 1;
     }
     return covered === SLOT_COUNT ? 'ok' : 'fail';
   }
@@ -174,7 +175,10 @@ export class NodeView implements NodePort {
   }
 
   clusterShards(listener: string): readonly ClusterShard[] {
-    return this.#options.map.shards().map((descriptor) => this.#clusterShard(descriptor, listener));
+    const slots = this.#slotsByShard();
+    return this.#options.map
+      .shards()
+      .map((one) => this.#clusterShard(one, slots.get(one.shard) ?? [], listener));
   }
 
   countKeysInSlot(slot: number): number {
@@ -246,13 +250,20 @@ export class NodeView implements NodePort {
     return dataVoters(descriptor).some(({ memberId }) => memberId === leader) ? leader : '';
   }
 
-  /** This shard's slots come from its log, and those of other shards from gossip. */
-  #slotsOf({ shard }: ShardDescriptor): readonly (readonly [number, number])[] {
+  /** Gives each slot one owner. This member's log takes precedence over gossip. */
+  #slotsByShard(): ReadonlyMap<string, ClusterShard['slots']> {
     const { identity, ownership, map } = this.#options;
-    return shard === identity.shard ? ownership.spans : map.rangesOf(shard);
+    const own = map.shard(identity.shard) ?? null;
+    return map.rangesBy('shard', (slot) =>
+      ownership.owns(slot) ? own : map.advertisedOwnerOf(slot),
+    );
   }
 
-  #clusterShard(descriptor: ShardDescriptor, listener: string): ClusterShard {
+  #clusterShard(
+    descriptor: ShardDescriptor,
+    slots: ClusterShard['slots'],
+    listener: string,
+  ): ClusterShard {
     const primary = this.#primaryOf(descriptor);
     const first = primary || this.#advertisedPrimary(descriptor, listener);
     const nowMs = this.#host.clock.monotonicMs();
@@ -264,7 +275,7 @@ export class NodeView implements NodePort {
       .filter((member) => member !== null)
       .sort((a, b) => (a.role === b.role ? 0 : a.role === 'master' ? -1 : 1));
     return {
-      slots: this.#slotsOf(descriptor),
+      slots,
       epoch: Math.max(1, ...descriptor.slots.map(({ epoch }) => epoch)),
       shardId: descriptor.shard.padStart(40, '0'),
       hasPrimary: primary !== '',

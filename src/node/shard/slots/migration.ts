@@ -105,6 +105,12 @@ export class SlotMigration implements MigrationHost {
     this.migrations.receive(fromMemberId, bytes, this.#monotonicMs());
   }
 
+  /** Records the targets of released slots in the slot map, before their own claims arrive. */
+  announceReleases(): void {
+    for (const { outcome, to, first, last, epoch } of this.ledger.leaving.values())
+      if (outcome === 'released') this.#map.expect(to, { first, last, epoch: epoch + 1 });
+  }
+
   /** True while a slice is imported or exported, and between slices. */
   get isMigrating(): boolean {
     return this.migrations.isMigrating(this.#monotonicMs());

@@ -36,7 +36,7 @@ export class Routes {
   /** `MOVED` to the primary of the shard that owns `slot`, else `CLUSTERDOWN`. */
   toOwner(slot: number, listener: string): Refusal {
     const { map, shard, memberId, leader } = this.#options;
-    const descriptor = map.ownerOf(slot);
+    const descriptor = map.advertisedOwnerOf(slot);
     if (descriptor === null) return UNBOUND;
     // This member's log and gossip may disagree about this shard. Never redirect a client to this same member.
     const primary = descriptor.shard === shard ? leader() : descriptor.primary;
