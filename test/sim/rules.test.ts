@@ -340,7 +340,10 @@ test('W10: subscribers on every data member learn of a write only after it is co
   shard.ready();
   shard.network.heal();
   pass(shard, 500);
-  expect(subscribers.map(({ closedByMember }) => closedByMember)).toEqual([false, false]);
+  // The former primary cannot know that the write is lost, so its subscriber may have missed a message.
+  expect(subscribers.map(({ closedByMember }) => closedByMember)).toEqual(
+    shard.members.filter(({ kind }) => kind === 'data').map((node) => node === primary),
+  );
   expect(received()).toEqual([pushOf('committed'), pushOf('committed')]);
 });
 

@@ -429,7 +429,11 @@ export const METRICS = {
   },
   droppedMessagesTotal: {
     type: 'counter',
-    help: 'Number of messages for subscribers on other members that were dropped because a queue was full.',
+    help: 'Number of messages for subscribers on other members that were dropped because a queue was full. Those subscribers are disconnected.',
+  },
+  interruptedSubscribersTotal: {
+    type: 'counter',
+    help: 'Number of subscribers that were disconnected because they may have missed a message from another member.',
   },
   eventLoopLagSeconds: {
     type: 'gauge',

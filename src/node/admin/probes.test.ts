@@ -76,6 +76,7 @@ const SAMPLE: MetricsSample = {
   pulseLinkUp: { 'shop-0001-002': 1 },
   peerDroppedFramesTotal: 0,
   cutOffSubscribersTotal: 0,
+  interruptedSubscribersTotal: 0,
   droppedMessagesTotal: 0,
   eventLoopLagSeconds: 0.001,
   tlsNotAfterTimestampSeconds: { client: 1e9 },

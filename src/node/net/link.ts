@@ -60,9 +60,6 @@ export interface LinkOwner {
   closed(link: Link, reason: string): void;
 }
 
-/** Frames sent with {@link Link.offer} may use 1/OFFERED_SHARE of the queue. */
-const OFFERED_SHARE = 4;
-
 const EMPTY: Uint8Array = new Uint8Array(0);
 
 export class Link implements StreamHandler {
@@ -140,10 +137,10 @@ export class Link implements StreamHandler {
   /**
    * Like {@link send}, but limited to a share of the queue, so that best-effort frames do not displace important ones.
    */
-  offer(type: number, payload: Uint8Array): boolean {
+  offer(type: number, payload: Uint8Array, share: number): boolean {
     const { maxFrameBytes, maxQueuedBytes } = this.#options;
     if (payload.length > maxFrameBytes) return false;
-    if (this.bufferedBytes + payload.length > maxQueuedBytes / OFFERED_SHARE) return false;
+    if (this.bufferedBytes + payload.length > maxQueuedBytes * share) return false;
     return this.send(type, payload);
   }
 

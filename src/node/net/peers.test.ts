@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
+import { PEER_FRAME_MESSAGE_COUNT } from '#node/shard/ports.ts';
 import { ByteWriter, utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { SEED } from '#base/testing/seeds.ts';
@@ -304,13 +305,13 @@ test('a link to another shard is silent, and closes when any member misses its p
   }
   // The pings to the older member count the ticks.
   await expect.poll(() => received[older.name].length, { timeout: 20_000 }).toBeGreaterThan(4);
-  // Each of the two members has sent its hello, and at most acknowledged the peer's.
-  expect(received[frozen.name].length).toBeLessThanOrEqual(4);
+  // Each of the two members has sent its hello and its message count, and at most acknowledged the peer's hello.
+  expect(received[frozen.name].length).toBeLessThanOrEqual(6);
   a.links.send(frozen.memberId, 1, utf8('unanswered'));
   await a.until(() => !a.links.isUp(frozen.memberId));
   await b.until(() => !b.links.isUp(frozen.memberId));
   expect(b.links.linked).toEqual([a.memberId, older.memberId]);
-  expect(new Set(received[older.name])).toEqual(new Set([0, FRAME_PING]));
+  expect(new Set(received[older.name])).toEqual(new Set([0, PEER_FRAME_MESSAGE_COUNT, FRAME_PING]));
 });
 
 test('frames that overflow the queue to a member that does not read are dropped and counted', async () => {

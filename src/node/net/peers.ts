@@ -10,7 +10,7 @@
  * `setMembers` are only hints for where to dial.
  */
 import type { Stream, Transport } from '#node/io/transport.ts';
-import { PEER_FRAME_MESSAGE, type Peers } from '#node/shard/ports.ts';
+import { PEER_FRAME_MESSAGE_LOST, type Peers } from '#node/shard/ports.ts';
 import { Addresses } from './addresses.ts';
 import { DialQueue } from './dial-queue.ts';
 import type { PeerIdentity } from './hello.ts';
@@ -19,6 +19,7 @@ import { Link } from './link.ts';
 import type { LinkOwner } from './link.ts';
 import { STORM_SOCKETS } from './listener.ts';
 import { QUIET_TICKS } from './liveness.ts';
+import { MessageLinks } from './message-links.ts';
 import { PeerStreams } from './peer-streams.ts';
 import { decodeIntroduction, type Introduction } from './proxy-handshake.ts';
 import { Target } from './target.ts';
@@ -72,14 +73,13 @@ const REFUSED_REMEMBERED = 256;
 export class PeerLinks implements Peers, LinkOwner {
   /** Frames dropped because a link was down or its queue full. */
   droppedFrames = 0;
-  /** Pub/Sub messages dropped because a link's queue was full. */
-  droppedMessages = 0;
   /** The traffic of closed links. */
   readonly #past = { inputBytes: 0, outputBytes: 0 };
   readonly #options: PeerLinksOptions;
   readonly #events: PeerEvents;
   readonly #streams: PeerStreams;
   readonly #tunnels: Tunnels;
+  readonly #messages: MessageLinks;
   readonly #addresses: Addresses;
   readonly #links = new Map<string, Link>();
   /** Connections without a hello yet, with the target that was dialed. */
@@ -110,6 +110,9 @@ export class PeerLinks implements Peers, LinkOwner {
       refused: (remote, reason) => this.#refused(hostAndPort(remote), reason),
     });
     this.#tunnels = new Tunnels(this.#streams, options.silenceMs);
+    this.#messages = new MessageLinks(self, this.#links, options.silenceMs / 2, (from, notice) =>
+      events.frame(from, PEER_FRAME_MESSAGE_LOST, notice),
+    );
   }
 
   /**
@@ -167,21 +170,17 @@ export class PeerLinks implements Peers, LinkOwner {
     }
   }
 
-  relay(bytes: Uint8Array, ofShard: boolean): void {
-    const { shard } = this.#self;
-    for (const link of this.#links.values()) {
-      const { identity } = link;
-      if (identity === null || !isForMessages(identity)) continue;
-      if (ofShard && identity.shard !== shard) continue;
-      if (!link.offer(PEER_FRAME_MESSAGE, bytes)) this.droppedMessages++;
-    }
+  relay(bytes: Uint8Array): void {
+    this.#messages.relay(bytes);
   }
 
   get hasRelayTargets(): boolean {
-    for (const { identity } of this.#links.values()) {
-      if (identity !== null && isForMessages(identity)) return true;
-    }
-    return false;
+    return this.#messages.hasTargets;
+  }
+
+  /** Pub/Sub messages dropped because a link's queue was full. */
+  get droppedMessages(): number {
+    return this.#messages.dropped;
   }
 
   /** Closes the link to a member that violated the protocol. The member may reconnect. */
@@ -236,6 +235,7 @@ export class PeerLinks implements Peers, LinkOwner {
     this.#closed = true;
     if (this.#tickTimer !== null) clearInterval(this.#tickTimer);
     for (const target of this.#targets.values()) target.stop();
+    this.#messages.close();
     for (const link of [...this.#greeting.keys(), ...this.#links.values()]) link.close('stopping');
     this.#tunnels.close();
     this.#streams.close();
@@ -304,11 +304,13 @@ export class PeerLinks implements Peers, LinkOwner {
     if (replaced !== undefined) this.#keepTraffic(replaced);
     replaced?.close('replaced by a newer link');
     this.#targets.get(`${identity.shard}/${identity.name}`)?.reached();
+    this.#messages.up(link);
     this.#events.linkUp(identity);
   }
 
   frame(link: Link, type: number, payload: Uint8Array): void {
-    if (link.identity !== null) this.#events.frame(link.identity.memberId, type, payload);
+    if (link.identity === null || this.#messages.receive(link, type, payload)) return;
+    this.#events.frame(link.identity.memberId, type, payload);
   }
 
   alarmed(): void {
@@ -324,6 +326,7 @@ export class PeerLinks implements Peers, LinkOwner {
     if (identity !== null && this.#links.get(identity.memberId) === link) {
       this.#links.delete(identity.memberId);
       this.#keepTraffic(link);
+      this.#messages.down(link);
       this.#events.linkDown(identity.memberId, reason);
       const known = this.#targets.get(`${identity.shard}/${identity.name}`);
       if (known !== undefined) this.#dialSoon(known);
@@ -418,13 +421,10 @@ export class PeerLinks implements Peers, LinkOwner {
   }
 
   #tick(): void {
+    this.#messages.tick();
     let isOverdue = false;
     for (const link of this.#links.values()) if (link.tick()) isOverdue = true;
     if (!isOverdue) return;
     for (const link of this.#links.values()) link.check(true);
   }
-}
-
-function isForMessages({ takesMessages, kind }: PeerIdentity): boolean {
-  return takesMessages && kind !== 'log';
 }

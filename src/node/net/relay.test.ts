@@ -1,8 +1,15 @@
 /** Tests the relaying of Pub/Sub messages to other members. */
 import { afterEach, expect, test } from 'vitest';
-import { utf8 } from '#base/bytes.ts';
+import { text, utf8 } from '#base/bytes.ts';
 import { testTransport } from '#node/io/testing/paths.ts';
-import { PEER_FRAME_MESSAGE } from '#node/shard/ports.ts';
+import {
+  decodeRelayed,
+  encodeRelayed,
+  type Scope,
+  TO_ALL,
+  TO_SHARD,
+} from '#node/cluster/relayed-message.ts';
+import { PEER_FRAME_MESSAGE, PEER_FRAME_MESSAGE_LOST } from '#node/shard/ports.ts';
 import type { PeerIdentity } from './hello.ts';
 import { PeerLinks } from './peers.ts';
 import { identityOf } from './testing/identity.ts';
@@ -10,6 +17,7 @@ import { identityOf } from './testing/identity.ts';
 const QUEUED_BYTES = 400_000;
 
 let open: PeerLinks[] = [];
+let settled = 0;
 
 afterEach(() => {
   for (const links of open) links.close();
@@ -22,7 +30,11 @@ interface Peer {
   readonly port: number;
 }
 
-async function listen(number: number, identity: Partial<PeerIdentity>): Promise<Peer> {
+async function listen(
+  number: number,
+  identity: Partial<PeerIdentity>,
+  silenceMs = 60_000,
+): Promise<Peer> {
   const received: string[] = [];
   const links = new PeerLinks(
     {
@@ -33,12 +45,19 @@ async function listen(number: number, identity: Partial<PeerIdentity>): Promise<
       tls: null,
       maxFrameBytes: QUEUED_BYTES,
       maxQueuedBytes: QUEUED_BYTES,
-      silenceMs: 60_000,
+      silenceMs,
       random: () => 0.5,
     },
     {
       frame: (_, type, payload) => {
-        received.push(`${type} ${Buffer.from(payload).toString('latin1').slice(0, 20)}`);
+        if (type !== PEER_FRAME_MESSAGE && type !== PEER_FRAME_MESSAGE_LOST) {
+          received.push(`${type} ${text(payload.subarray(0, 20))}`);
+          return;
+        }
+        const { scope, isLost, channel } = decodeRelayed(payload);
+        received.push(
+          `${isLost ? 'lost ' : ''}${channel === null ? `scope ${scope}` : text(channel)}`,
+        );
       },
       linkUp: () => undefined,
       linkDown: () => undefined,
@@ -47,6 +66,31 @@ async function listen(number: number, identity: Partial<PeerIdentity>): Promise<
   );
   open.push(links);
   return { links, received, port: await links.listen() };
+}
+
+function messageOf(channel: string, scope: Scope = TO_ALL, sizeBytes = 0): Uint8Array {
+  return encodeRelayed(scope, utf8(channel), new Uint8Array(sizeBytes));
+}
+
+const POLLING = { timeout: 20_000 };
+const RECEIVER = '0000000000000002';
+const ALL_LOST = [`lost scope ${TO_ALL}`, `lost scope ${TO_SHARD}`];
+
+async function link(sender: Peer, { port }: Peer): Promise<void> {
+  sender.links.setMembers([{ name: 'member-2', shard: '0001', host: '127.0.0.1', port }]);
+  await expect.poll(() => sender.links.isUp(RECEIVER), POLLING).toBe(true);
+}
+
+/** Returns what the receiver has got since the last call, once a further message has arrived. */
+async function settle(sender: Peer, { received }: Peer): Promise<string[]> {
+  const end = `99 ${++settled}`;
+  const hasArrived = (): boolean => {
+    // A link that is closing loses the frame.
+    sender.links.send(RECEIVER, 99, utf8(`${settled}`));
+    return received.includes(end);
+  };
+  await expect.poll(hasArrived, POLLING).toBe(true);
+  return received.splice(0).filter((one) => !one.startsWith('99 '));
 }
 
 test('a message is relayed to the data members that support it, in all shards or only in this shard', async () => {
@@ -69,29 +113,67 @@ test('a message is relayed to the data members that support it, in all shards or
   );
   await expect.poll(() => sender.links.linked.length, { timeout: 20_000 }).toBe(peers.length);
   expect(sender.links.hasRelayTargets).toBe(true);
-  sender.links.relay(utf8('to all'), false);
-  sender.links.relay(utf8('to the shard'), true);
+  sender.links.relay(messageOf('to all'));
+  sender.links.relay(messageOf('to the shard', TO_SHARD));
   sender.links.broadcast(99, utf8('end'));
   const ended = (): boolean => peers.every(({ received }) => received.includes('99 end'));
   await expect.poll(ended, { timeout: 20_000 }).toBe(true);
-  const toAll = `${PEER_FRAME_MESSAGE} to all`;
+  const toAll = 'to all';
   expect(Object.entries(others).map(([name, { received }]) => [name, ...received])).toEqual([
-    ['same shard', toAll, `${PEER_FRAME_MESSAGE} to the shard`, '99 end'],
+    ['same shard', toAll, 'to the shard', '99 end'],
     ['other shard', toAll, '99 end'],
     ['log member', '99 end'],
     ['older version', '99 end'],
   ]);
 });
 
-test('messages leave queue space for other frames, and dropped messages are counted', async () => {
+test('messages leave queue space for other frames, and a notice replaces each dropped one', async () => {
   const [sender, other] = [await listen(1, {}), await listen(2, {})];
-  sender.links.setMembers([
-    { name: 'member-2', shard: '0001', host: '127.0.0.1', port: other.port },
-  ]);
-  await expect.poll(() => sender.links.linked.length, { timeout: 20_000 }).toBe(1);
-  const message = new Uint8Array(QUEUED_BYTES / 8);
+  await link(sender, other);
   // Nothing is written until this event-loop iteration ends.
-  for (let i = 0; i < 10; i++) sender.links.relay(message, false);
-  expect(sender.links.droppedMessages).toBeGreaterThan(7);
-  expect(sender.links.send('0000000000000002', 99, new Uint8Array(QUEUED_BYTES / 2))).toBe(true);
+  for (const channel of 'abc') sender.links.relay(messageOf(channel, TO_ALL, QUEUED_BYTES / 8));
+  expect(sender.links.droppedMessages).toBe(2);
+  expect(sender.links.send(RECEIVER, 98, new Uint8Array(QUEUED_BYTES / 2).fill(120))).toBe(true);
+  expect(await settle(sender, other)).toEqual(['a', 'lost b', 'lost c', `98 ${'x'.repeat(20)}`]);
+});
+
+test('a loss is reported later if the queue has no space for its notice', async () => {
+  const [sender, other] = [await listen(1, {}, 3000), await listen(2, {})];
+  await link(sender, other);
+  sender.links.send(RECEIVER, 98, new Uint8Array(QUEUED_BYTES / 2));
+  sender.links.relay(messageOf('a'));
+  await expect.poll(() => other.received.slice(1), POLLING).toEqual(ALL_LOST);
+});
+
+test.each([
+  ['no message', [], []],
+  ['a message', ['a'], ALL_LOST],
+])('a link that returns reports a loss only if it missed one: %s', async (_, channels, lost) => {
+  const [sender, other] = [await listen(1, {}), await listen(2, {})];
+  await link(sender, other);
+  sender.links.relay(messageOf('before'));
+  expect(await settle(sender, other)).toEqual(['before']);
+  sender.links.drop(RECEIVER, 'a test');
+  for (const channel of channels) sender.links.relay(messageOf(channel));
+  expect(await settle(sender, other)).toEqual(lost);
+});
+
+test('a member that shuts down and returns causes no loss', async () => {
+  const [sender, other] = [await listen(1, {}), await listen(2, {})];
+  await link(sender, other);
+  sender.links.relay(messageOf('last'));
+  sender.links.close();
+  await expect.poll(() => other.links.linked, POLLING).toEqual([]);
+  const restarted = await listen(1, {});
+  await link(restarted, other);
+  expect(await settle(restarted, other)).toEqual(['last']);
+});
+
+test('a member that disappears may have taken messages with it', async () => {
+  const [sender, other] = [await listen(1, {}), await listen(2, {}, 1000)];
+  await link(sender, other);
+  await settle(sender, other);
+  sender.links.setMembers([]);
+  sender.links.drop(RECEIVER, 'a test');
+  await expect.poll(() => other.received, POLLING).toEqual(ALL_LOST);
 });

@@ -9,6 +9,7 @@ import {
   PEER_FRAME_FRESHNESS,
   PEER_FRAME_LAGGING,
   PEER_FRAME_MESSAGE,
+  PEER_FRAME_MESSAGE_LOST,
   PEER_FRAME_MIGRATION,
   PEER_FRAME_PERMIT,
   PEER_FRAME_READERS,
@@ -68,6 +69,7 @@ export function routeFrame(
       ports.wakeAtOnce();
       return true;
     case PEER_FRAME_MESSAGE:
+    case PEER_FRAME_MESSAGE_LOST:
       member.host.receiveMessage(bytes);
       ports.wake();
       return true;

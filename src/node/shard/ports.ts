@@ -182,16 +182,20 @@ export const PEER_FRAME_CAPTURE = 13;
 export const PEER_FRAME_CLOCK = 14;
 /** A replica's question for the commit index, or the leader's answer (time/freshness.ts). Older versions ignore it. */
 export const PEER_FRAME_FRESHNESS = 15;
+/** A loss notice for Pub/Sub messages (`#node/cluster/relayed-message.ts`). Older versions ignore it. */
+export const PEER_FRAME_MESSAGE_LOST = 16;
+/** The number of messages that a member has relayed (`#node/net/message-links.ts`). Older versions ignore it. */
+export const PEER_FRAME_MESSAGE_COUNT = 17;
 
 /** Links to other members; best effort, as Raft assumes: frames may be lost, never changed. */
 export interface Peers {
   /** Sends a frame. The caller may change `bytes` afterwards. */
   send(toMemberId: string, frameType: number, bytes: Uint8Array): void;
   /**
-   * Sends a {@link PEER_FRAME_MESSAGE} to every data member that supports it, in all shards or only in this one. These
-   * frames may use only a part of a link's queue, which leaves capacity for other frames.
+   * Sends a Pub/Sub message or a loss notice (`#node/cluster/relayed-message.ts`) to the data members of its scope. A
+   * member that it does not reach gets a loss notice, at the latest when its link returns.
    */
-  relay(bytes: Uint8Array, ofShard: boolean): void;
+  relay(bytes: Uint8Array): void;
   /** {@link relay} has at least one recipient. */
   readonly hasRelayTargets: boolean;
   /** There is a connection to this member. */

@@ -121,6 +121,7 @@ export function sampleOf(sources: SampleSources): MetricsSample {
     peerOutputBytesTotal: sources.traffic.outputBytes,
     peerDroppedFramesTotal: sources.droppedFrames,
     cutOffSubscribersTotal: member?.host.pushes.cutOff ?? 0,
+    interruptedSubscribersTotal: member?.host.relays.disconnected ?? 0,
     droppedMessagesTotal: sources.droppedMessages + (member?.host.relays.dropped ?? 0),
     eventLoopLagSeconds: sources.loopLagSeconds,
     tlsNotAfterTimestampSeconds: sources.notAfterSeconds,

@@ -6,6 +6,7 @@ import { latin1 } from '#base/bytes.ts';
 import { messageOf, patternMessageOf } from '#engine/pubsub/message.ts';
 import { Subscriptions, type Topic } from '#engine/pubsub/subscriptions.ts';
 import type { Subscriber } from '#engine/pubsub/subscriptions.ts';
+import { type Scope, TO_ALL, TO_REPLICAS, TO_SHARD } from '#node/cluster/relayed-message.ts';
 import type { Push } from './push-queue.ts';
 import type { Pushes } from './pushes.ts';
 
@@ -15,13 +16,22 @@ export interface Listener extends Subscriber {
   acceptsPush(): boolean;
   push(push: Push): void;
   dropShardChannel(name: Uint8Array): void;
+  abort(): void;
 }
 
 /**
  * Sends a message to all other members, or only to those of this shard. It waits for the same batch as the local
  * pushes.
  */
-export type Relay = (channel: Uint8Array, payload: Uint8Array, ofShard: boolean) => void;
+export type Relay = (
+  channel: Uint8Array,
+  payload: Uint8Array,
+  scope: Scope,
+  awaited?: number,
+) => void;
+
+/** The channel of client-side caching. Its messages come only from this member. */
+const INVALIDATIONS = '__redis__:invalidate';
 
 export class Publisher {
   readonly subscriptions = new Subscriptions<Listener>();
@@ -45,7 +55,7 @@ export class Publisher {
    * the earlier writes of its connection. Returns the number of matching subscriptions on this member.
    */
   publish(channel: Uint8Array, payload: Uint8Array, ofShard: boolean): number {
-    this.#relay(channel, payload, ofShard);
+    this.#relay(channel, payload, ofShard ? TO_SHARD : TO_ALL);
     return this.deliver(channel, payload, ofShard);
   }
 
@@ -70,6 +80,31 @@ export class Publisher {
       receivers += this.#give(pattern, encode, awaited);
     }
     return receivers;
+  }
+
+  /** Sends a keyspace notification to the shard's other data members. `awaited` is as in {@link deliver}. */
+  relayEvent(channel: Uint8Array, payload: Uint8Array, awaited?: number): void {
+    this.#relay(channel, payload, TO_REPLICAS, awaited);
+  }
+
+  /**
+   * Disconnects the subscribers that have missed a message, and returns their number.
+   * @param channel null if it is unknown.
+   */
+  disconnect(channel: Uint8Array | null, ofShard: boolean): number {
+    const { subscriptions } = this;
+    const kind = ofShard ? 'shard-channel' : 'channel';
+    const topics =
+      channel === null
+        ? [...subscriptions.topics(kind)].filter(({ name }) => latin1(name) !== INVALIDATIONS)
+        : [subscriptions.topic(kind, latin1(channel)) ?? []].flat();
+    const patterns = () =>
+      channel === null ? subscriptions.topics('pattern') : subscriptions.matching(channel);
+    const affected = new Set(
+      [...topics, ...(ofShard ? [] : patterns())].flatMap(({ subscribers }) => [...subscribers]),
+    );
+    for (const subscriber of affected) subscriber.abort();
+    return affected.size;
   }
 
   /** Unsubscribes and notifies the subscribers of shard channels whose slots have migrated to another shard. */

@@ -1,22 +1,24 @@
 /**
- * Relays Pub/Sub messages (PUBLISH, SPUBLISH) to and from other members that may have subscribers. As for local
- * subscribers, an outgoing message is sent only when everything that its command, transaction or script read or changed
- * is committed. Messages keep their order. A step-down discards the unsent ones.
+ * Relays Pub/Sub messages (PUBLISH, SPUBLISH and keyspace notifications) to and from other members that may have
+ * subscribers. As for local subscribers, an outgoing message is sent only when everything that its command, transaction
+ * or script read or changed is committed. Messages keep their order.
  *
- * Delivery is best effort, as in Redis: a message is dropped and counted if too many messages are waiting for a commit,
- * or if the send queue to a member is full.
+ * Invariant: a subscriber that stays connected gets every message. If too many messages wait for a commit, or a step-down
+ * discards them, the other members get a loss notice and disconnect the subscribers of that channel.
  */
-import { ByteReader, ByteWriter } from '#base/bytes.ts';
+import {
+  decodeRelayed,
+  encodeLossNotice,
+  encodeRelayed,
+  lossNoticeFor,
+  type Scope,
+  TO_SHARD,
+} from '#node/cluster/relayed-message.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 import type { Publisher } from '#node/session/push/publisher.ts';
 import { PushQueue } from '#node/session/push/push-queue.ts';
 import type { Pushes } from '#node/session/push/pushes.ts';
 import type { Peers } from '#node/shard/ports.ts';
-
-const TO_ALL = 1;
-const TO_SHARD = 2;
-/** The header holds the scope and the length of the channel name. */
-const HEADER_BYTES = 5;
 
 /** The memory limit for messages that wait for a commit, on a member with enough memory. */
 const MAX_WAITING_BYTES = 64 * 1024 * 1024;
@@ -24,30 +26,32 @@ const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 export class PubSubRelay {
   /** The number of messages dropped because this queue was full. */
   dropped = 0;
+  /** The number of subscribers that were disconnected because they missed a message of another member. */
+  disconnected = 0;
   /** The memory that waiting messages may take on this member. */
   maxBytes = MAX_WAITING_BYTES;
   readonly #pushes: Pushes;
   readonly #peers: Peers;
+  readonly #clusterMode: boolean;
   readonly #waiting = new PushQueue();
 
-  constructor(pushes: Pushes, peers: Peers) {
+  constructor(pushes: Pushes, peers: Peers, clusterMode: boolean) {
     this.#pushes = pushes;
     this.#peers = peers;
+    this.#clusterMode = clusterMode;
   }
 
-  /** Queues a message of the running command. It waits for everything that the unit reads and changes. */
-  relay(channel: Uint8Array, payload: Uint8Array, ofShard: boolean): void {
-    if (!this.#peers.hasRelayTargets) return;
-    const bytes = channel.length + payload.length;
-    if (this.#waiting.ownBytes + bytes > Math.min(MAX_WAITING_BYTES, this.maxBytes)) {
-      this.dropped++;
-      return;
-    }
-    const writer = new ByteWriter(HEADER_BYTES + bytes);
-    writer.uint8(ofShard ? TO_SHARD : TO_ALL);
-    writer.block(channel);
-    writer.raw(payload);
-    this.#waiting.add(this.#pushes.ofUnit(writer.bytes));
+  /**
+   * Queues a message of the running command.
+   * @param awaited the batch that it waits for. By default, it waits for everything that the unit reads and changes.
+   */
+  relay(channel: Uint8Array, payload: Uint8Array, scope: Scope, awaited?: number): void {
+    const bytes = this.#waiting.ownBytes + channel.length + payload.length;
+    const isFull = bytes > Math.min(MAX_WAITING_BYTES, this.maxBytes);
+    if (isFull) this.dropped++;
+    // Without a recipient, the notice is only counted, so that a member that connects later learns of the loss.
+    if (isFull || !this.#peers.hasRelayTargets) this.#peers.relay(encodeLossNotice(scope, channel));
+    else this.#waiting.add(this.#pushes.make(encodeRelayed(scope, channel, payload), awaited));
   }
 
   get waiting(): boolean {
@@ -56,20 +60,24 @@ export class PubSubRelay {
 
   /** Sends the messages that wait for at most batch `batch`. */
   release(batch: number): void {
-    for (let push = this.#waiting.take(batch); push !== null; push = this.#waiting.take(batch)) {
-      this.#peers.relay(push.bytes, push.bytes[0] === TO_SHARD);
-    }
+    for (let push = this.#waiting.take(batch); push !== null; push = this.#waiting.take(batch))
+      this.#peers.relay(push.bytes);
   }
 
+  /** Discards the unsent messages at a step-down. Their writes may still be committed. */
   discard(): void {
-    this.#waiting.clear();
+    const waiting = this.#waiting;
+    for (let push = waiting.take(Infinity); push !== null; push = waiting.take(Infinity))
+      this.#peers.relay(lossNoticeFor(push.bytes));
   }
 
-  /** Delivers a message from another member, which has already waited for its commit. */
+  /** Handles a loss notice, or a message from another member, which has already waited for its commit. */
   receive(frame: Uint8Array, publisher: Publisher): void {
-    const reader = new ByteReader(frame);
-    const ofShard = reader.uint8() === TO_SHARD;
-    const channel = reader.block();
-    publisher.deliver(channel, frame.subarray(reader.at), ofShard, LEAVES_AT_ONCE);
+    const { scope, isLost, channel, payload } = decodeRelayed(frame);
+    const ofShard = scope === TO_SHARD;
+    if (!isLost && channel !== null) publisher.deliver(channel, payload, ofShard, LEAVES_AT_ONCE);
+    // In standalone mode, all publishers and subscribers use the primary, so the loss of a link concerns none of them.
+    else if (channel !== null || this.#clusterMode)
+      this.disconnected += publisher.disconnect(channel, ofShard);
   }
 }

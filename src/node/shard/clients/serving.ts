@@ -168,10 +168,10 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     this.readers = new Readers(member.raft, ports.peers, this.sessions);
     this.proxying = new Proxying(member, this, ports, options.limits.leaderlessParkMs);
     this.node = new NodeView(member, this, options);
-    this.relays = new PubSubRelay(this.pushes, ports.peers);
+    this.relays = new PubSubRelay(this.pushes, ports.peers, this.clusterMode);
     this.publisher = new Publisher(
       this.pushes,
-      (channel, payload, ofShard) => this.relays.relay(channel, payload, ofShard),
+      (channel, payload, scope, awaited) => this.relays.relay(channel, payload, scope, awaited),
       this.limits.subscriptionBytes,
     );
     this.lua = ports.lua;
@@ -436,6 +436,9 @@ export class ServingHost implements ClientSide, ServingView, Clients {
 
   steppedDown(): void {
     this.runner.abandonScript();
+    // These subscribers would miss the messages that are discarded.
+    for (const session of this.sessions.values())
+      if (session.pushes?.empty === false && !session.subscribed.empty) session.abort();
     this.pushes.discard();
     this.relays.discard();
     this.gate.pause.end();
