@@ -10,6 +10,7 @@ import { eventually } from '#base/testing/eventually.ts';
 import { blockOf, lineOf, withReal } from '../docs/excerpts.ts';
 import { ClientPod } from './client-pod.ts';
 import { Namespace } from './cluster.ts';
+import { clientsImage } from './images.ts';
 import { Terminal } from './pasted.ts';
 import { RELEASE, SYSTEM_NAMESPACE } from './setup.ts';
 import { run } from './shell.ts';
@@ -101,7 +102,9 @@ print(sum(client.set(f"key:{at}", at) for at in range(40)), "of 40")
 });
 
 test("from a pod: the manual's envFrom and mount are all that an application needs", async () => {
-  const { spec } = parse(blockOf('docs/how-to/connect.md', 'envFrom')) as { spec: object };
+  const { spec } = parse(
+    withReal(blockOf('docs/how-to/connect.md', 'envFrom'), { 'my-app': clientsImage() }),
+  ) as { spec: object };
   const app = await ClientPod.start(namespace, { name: 'app', caConfigMap: '', podSpec: spec });
   const program = 'redis-cli -c --no-auth-warning -u "$REDIS_uri" --cacert /ca/ca.crt get greeting';
   expect(await app.exec(['sh', '-c', program])).toBe('hello\n');
@@ -131,7 +134,7 @@ for at in (1, 2):
 /** Starts the port-forward command `forward` and sends a Redis command to its local port. */
 async function askThrough(forward: string, command: string, argument: string): Promise<unknown> {
   // Use any free local port, because a Redis may already be running on this machine.
-  const output = await terminal.leaveRunning(forward.replace(/ (?:\d+:)?(\d+)$/, ' :$1'));
+  const output = await terminal.leaveRunning(forward.replace(/ (?:\d+:)?(\d+)(?: &)?$/, ' :$1'));
   const port = Number(/:(\d+) ->/.exec(output)?.[1]);
   const ca = readFileSync(join(terminal.folder, 'ca.crt'));
   const client = new Redis({ host: 'localhost', port, password: await password(), tls: { ca } });
@@ -164,7 +167,9 @@ test('from your machine: each client in the manual works, with and without the c
     forwarding.lines.includes('forwarding') ? true : undefined,
   );
   const redisCli = blockOf('docs/how-to/connect.md', 'set greeting');
-  expect(await runProgram('sh', redisCli)).toBe('OK\n');
+  expect(
+    await runProgram('sh', `${lineOf('docs/how-to/connect.md', 'REDISCLI_AUTH')}\n${redisCli}`),
+  ).toBe('OK\n');
   const programs = [
     ['python', blockOf('docs/how-to/connect.md', 'Redis(host="localhost"')],
     ['js', blockOf('docs/how-to/connect.md', 'new Redis(')],
