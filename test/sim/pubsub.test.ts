@@ -44,6 +44,25 @@ test('a message that is too large to relay disconnects only the remote subscribe
   expect(replica.member?.host.relays.disconnected).toBe(2);
 });
 
+test('a subscriber is disconnected only after the messages that precede a dropped one', () => {
+  const { shard, primary, replica, subscriber, client } = setUp();
+  const connection = subscriber(replica, 'SUBSCRIBE', 'news');
+  shard.ask(primary, ({ host }) => {
+    Object.defineProperty(host.relays, 'maxBytes', { get: () => 1000, set: () => {} });
+  });
+  for (const { disk } of shard.members) disk.stuck = true;
+  client.commands([
+    ['SET', 'k', 'v'],
+    ['PUBLISH', 'news', 'first'],
+    ['PUBLISH', 'news', 'x'.repeat(2000)],
+  ]);
+  pass(shard, 50);
+  expect(connection.closedByMember).toBe(false);
+  for (const { disk } of shard.members) disk.stuck = false;
+  pass(shard, 200);
+  expect(connection.closedByMember).toBe(true);
+});
+
 test('a step-down disconnects the subscribers whose messages it discards', () => {
   const { shard, primary, replica, subscriber, client } = setUp();
   const connections = [primary, replica].flatMap((node) => [

@@ -7,6 +7,8 @@ import { accessTo, openIoredis, openNodeRedis } from './clients.ts';
 import { threeShards } from './programs.ts';
 
 const shop = threeShards();
+/** Marks the point in an inbox at which its connection closed. */
+const CLOSED = 'closed';
 
 function connect(port: number): Redis {
   const client = new Redis({ ...accessTo(shop), host: '127.0.0.1', port, retryStrategy: () => 50 });
@@ -57,6 +59,7 @@ test('subscribers on all members receive messages in order, before and after a f
     const inbox = new Inbox();
     const client = connect(ports.client);
     client.on('message', (_, message) => inbox.take(message));
+    client.on('close', () => inbox.take(CLOSED));
     await client.subscribe('news');
     inboxes.set(name, inbox);
   }
@@ -104,9 +107,12 @@ test('subscribers on all members receive messages in order, before and after a f
   for (const message of later) await publisher.publish('news', message);
   inboxes.delete(lost);
   for (const inbox of inboxes.values()) {
-    await inbox.until(({ length }) => length >= sent.length + later.length);
-    expect(inbox.messages).toEqual([...sent, ...later]);
+    // The killed member may have taken messages with it, so every subscriber is disconnected.
+    await inbox.until((messages) => messages.includes(CLOSED));
+    const count = inbox.messages.indexOf(CLOSED);
+    expect(inbox.messages.slice(0, count)).toEqual([...sent, ...later].slice(0, count));
   }
-  await publishUntil((n) => publisher.publish('news', `${n}`), [ofIoredis, ofNodeRedis]);
+  const all = [...inboxes.values(), ofIoredis, ofNodeRedis];
+  await publishUntil((n) => publisher.publish('news', `${n}`), all);
   await publishUntil((n) => nodeRedis.sPublish('foo', `${n}`), [ofShardChannel]);
 });

@@ -6,6 +6,7 @@
  * Invariant: a subscriber that stays connected gets every message. If too many messages wait for a commit, or a step-down
  * discards them, the other members get a loss notice and disconnect the subscribers of that channel.
  */
+import { latin1 } from '#base/bytes.ts';
 import {
   decodeRelayed,
   encodeLossNotice,
@@ -16,12 +17,22 @@ import {
 } from '#node/cluster/relayed-message.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 import type { Publisher } from '#node/session/push/publisher.ts';
-import { PushQueue } from '#node/session/push/push-queue.ts';
+import { Push, PushQueue } from '#node/session/push/push-queue.ts';
 import type { Pushes } from '#node/session/push/pushes.ts';
 import type { Peers } from '#node/shard/ports.ts';
 
 /** The memory limit for messages that wait for a commit, on a member with enough memory. */
 const MAX_WAITING_BYTES = 64 * 1024 * 1024;
+/** Beyond this number of waiting notices, one notice covers all channels. */
+const MAX_NOTICES = 1000;
+
+/**
+ * Takes the place of consecutive dropped messages. Its notices are sent in order, because a subscriber that reconnects
+ * earlier would get the preceding messages and then miss these.
+ */
+class Hole extends Push {
+  readonly notices = new Map<string, Uint8Array>();
+}
 
 export class PubSubRelay {
   /** The number of messages dropped because this queue was full. */
@@ -34,6 +45,9 @@ export class PubSubRelay {
   readonly #peers: Peers;
   readonly #clusterMode: boolean;
   readonly #waiting = new PushQueue();
+  /** The last element of the queue, if that is a hole. */
+  #hole: Hole | null = null;
+  #noticeCount = 0;
 
   constructor(pushes: Pushes, peers: Peers, clusterMode: boolean) {
     this.#pushes = pushes;
@@ -47,11 +61,15 @@ export class PubSubRelay {
    */
   relay(channel: Uint8Array, payload: Uint8Array, scope: Scope, awaited?: number): void {
     const bytes = this.#waiting.ownBytes + channel.length + payload.length;
-    const isFull = bytes > Math.min(MAX_WAITING_BYTES, this.maxBytes);
-    if (isFull) this.dropped++;
-    // Without a recipient, the notice is only counted, so that a member that connects later learns of the loss.
-    if (isFull || !this.#peers.hasRelayTargets) this.#peers.relay(encodeLossNotice(scope, channel));
-    else this.#waiting.add(this.#pushes.make(encodeRelayed(scope, channel, payload), awaited));
+    if (!this.#peers.hasRelayTargets) {
+      // The notice is only counted, so that a member that connects later learns of the loss.
+      this.#peers.relay(encodeLossNotice(scope, null));
+    } else if (bytes > Math.min(MAX_WAITING_BYTES, this.maxBytes)) {
+      this.#drop(channel, scope);
+    } else {
+      this.#waiting.add(this.#pushes.make(encodeRelayed(scope, channel, payload), awaited));
+      this.#hole = null;
+    }
   }
 
   get waiting(): boolean {
@@ -60,15 +78,19 @@ export class PubSubRelay {
 
   /** Sends the messages that wait for at most batch `batch`. */
   release(batch: number): void {
-    for (let push = this.#waiting.take(batch); push !== null; push = this.#waiting.take(batch))
-      this.#peers.relay(push.bytes);
+    for (let push = this.#waiting.take(batch); push !== null; push = this.#waiting.take(batch)) {
+      if (push instanceof Hole) this.#sendNotices(push);
+      else this.#peers.relay(push.bytes);
+    }
   }
 
   /** Discards the unsent messages at a step-down. Their writes may still be committed. */
   discard(): void {
     const waiting = this.#waiting;
-    for (let push = waiting.take(Infinity); push !== null; push = waiting.take(Infinity))
-      this.#peers.relay(lossNoticeFor(push.bytes));
+    for (let push = waiting.take(Infinity); push !== null; push = waiting.take(Infinity)) {
+      if (push instanceof Hole) this.#sendNotices(push);
+      else this.#peers.relay(lossNoticeFor(push.bytes));
+    }
   }
 
   /** Handles a loss notice, or a message from another member, which has already waited for its commit. */
@@ -79,5 +101,24 @@ export class PubSubRelay {
     // In standalone mode, all publishers and subscribers use the primary, so the loss of a link concerns none of them.
     else if (channel !== null || this.#clusterMode)
       this.disconnected += publisher.disconnect(channel, ofShard);
+  }
+
+  #drop(channel: Uint8Array, scope: Scope): void {
+    this.dropped++;
+    if (this.#hole === null) {
+      this.#hole = new Hole(new Uint8Array(0), LEAVES_AT_ONCE);
+      this.#waiting.add(this.#hole);
+    }
+    const { notices } = this.#hole;
+    const notice = encodeLossNotice(scope, this.#noticeCount < MAX_NOTICES ? channel : null);
+    const key = latin1(notice);
+    if (!notices.has(key)) this.#noticeCount++;
+    notices.set(key, notice);
+  }
+
+  #sendNotices(hole: Hole): void {
+    if (hole === this.#hole) this.#hole = null;
+    this.#noticeCount -= hole.notices.size;
+    for (const notice of hole.notices.values()) this.#peers.relay(notice);
   }
 }
