@@ -39,6 +39,7 @@ describe.runIf(missingForChaos() === '')(`seed ${SEED}`, { timeout: 1_800_000 },
     expect(run.code).toBe(0);
     for (const check of [
       'Porcupine found',
+      'No key expired early',
       'The standby holds',
       'A restore from the archive holds',
     ]) {

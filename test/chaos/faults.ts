@@ -12,6 +12,11 @@ import type { Administration, Host, System } from './systems/system.ts';
 const MIB = 1024 * 1024;
 const FREE_BYTES_OF_A_FULL_DISK = [0, MIB, 16 * MIB, 100 * MIB];
 const SHORT_STALL_MS = 400;
+const ONE_CLOCK_JUMP_MS = 86_400_000;
+/** Keys that get an expiry time while all clocks are ahead live this much longer, and the final checks wait for them. */
+const ALL_CLOCKS_JUMP_MS = 30_000;
+/** Members compare their clocks within this time, so that two wrong clocks never overlap. */
+const CLOCK_PAUSE_MS = 1500;
 
 interface Action {
   readonly description: string;
@@ -85,6 +90,8 @@ export class Faults {
         return done(await this.#administration.rotate());
       case 'kill-companion':
         return done(this.#administration.killCompanion(fault.seed));
+      case 'clock':
+        return moveClocks(target, this.#administration);
       case 'upgrade':
       default:
         return done(this.#administration.upgradeOne());
@@ -151,6 +158,26 @@ function pause(target: Target): Action | null {
     await sleep(target.lastsMs);
     host.signal('SIGCONT');
   });
+}
+
+/** Moves one wall clock or those of all hosts, forward or back. */
+function moveClocks(
+  { random, lastsMs, victims, all, label }: Target,
+  administration: Administration,
+): Action {
+  const isAll = random.chance(0.4);
+  const hosts = isAll ? all : victims.slice(0, 1);
+  const offsetMs = (isAll ? ALL_CLOCKS_JUMP_MS : ONE_CLOCK_JUMP_MS) * pick(random, [1, 1, -1]);
+  return {
+    description: `${isAll ? 'all hosts' : label(hosts)}: ${offsetMs / 1000} s`,
+    locks: ['clocks'],
+    async run() {
+      for (const host of hosts) administration.setClock(host, offsetMs);
+      await sleep(lastsMs);
+      for (const host of hosts) administration.setClock(host, 0);
+      await sleep(CLOCK_PAUSE_MS);
+    },
+  };
 }
 
 function loseVolume(target: Target, administration: Administration): Action | null {

@@ -47,7 +47,11 @@ export function parseOptions(args: readonly string[], now: Date): Options | null
   if ([upgrade, valkey, values.bug !== undefined].filter(Boolean).length > 1) {
     throw new Error('use only one of --upgrade, --valkey and --bug');
   }
-  const possible = oneShard ? SENTINEL_FAULTS : FAULT_KINDS.filter((kind) => kind !== 'upgrade');
+  // The previous release trusts the clock of its primary.
+  const excluded = upgrade ? ['upgrade', 'clock'] : ['upgrade'];
+  const possible = oneShard
+    ? SENTINEL_FAULTS
+    : FAULT_KINDS.filter((kind) => !excluded.includes(kind));
   const faults = choose('faults', values.faults ?? (oneShard ? 'kill,partition' : null), possible);
   const bugs = values.bug === undefined ? [null] : choose('bug', values.bug, BUGS);
   if (bugs.length > 1) throw new Error('--bug takes one name');

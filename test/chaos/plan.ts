@@ -12,6 +12,7 @@ export const FAULT_KINDS = [
   'reshard',
   'rotation',
   'kill-companion',
+  'clock',
   'upgrade',
 ] as const;
 

@@ -43,6 +43,7 @@ import {
   type Route,
   type System,
 } from './system.ts';
+import { TimeProbe } from './time-probe.ts';
 import { PREVIOUS_RELEASE } from '../../released/previous.ts';
 
 const MIB = 1024 * 1024;
@@ -68,6 +69,7 @@ export class Holdfast implements System, Administration {
   readonly #main: LocalCluster;
   readonly #standby: LocalCluster;
   readonly #consumer: Consumer;
+  readonly #timeProbe: TimeProbe;
   /** The shards that have lost no volume since the last recovery. */
   #intact = new Set<string>();
   #desired: Desired;
@@ -103,6 +105,9 @@ export class Holdfast implements System, Administration {
     };
     const connect = (address: string) => this.#logIn('admin', address, this.#main.ca ?? '');
     this.#consumer = new Consumer({ ...this.route, connect }, timeline, !options.upgrade);
+    this.#timeProbe = new TimeProbe({ ...this.route, connect }, timeline, () =>
+      this.#main.endpoints.map(({ port }) => `${LOOPBACK}:${port}`),
+    );
   }
 
   async start(): Promise<void> {
@@ -125,6 +130,8 @@ export class Holdfast implements System, Administration {
     }
     await this.recover(false);
     this.#consumer.start();
+    // The previous release does not enforce its staleness limit.
+    if (!this.#options.options.upgrade) this.#timeProbe.start();
   }
 
   hosts(): Host[] {
@@ -152,6 +159,7 @@ export class Holdfast implements System, Administration {
     if (this.#options.options.upgrade && (isLast || this.#waitsForUpgrade))
       await this.#finishUpgrade();
     await this.#untilChangesApply();
+    await this.#timeProbe.untilTimeIsRight();
     await this.#untilReplicated(healedMs);
     await this.#apply({ active: this.#desired.offered });
     this.#intact = new Set(this.hosts().map(({ shard }) => shard));
@@ -160,6 +168,7 @@ export class Holdfast implements System, Administration {
   async compareCopies(): Promise<void> {
     const { folder, timeline } = this.#options;
     const { active, offered } = this.#desired;
+    await this.#timeProbe.finish();
     await this.#consumer.compare(
       () => this.#applicationKeys(),
       () => this.#backfill(),
@@ -182,7 +191,7 @@ export class Holdfast implements System, Administration {
   }
 
   async stop(keepsData: boolean): Promise<void> {
-    await this.#consumer.stop();
+    await Promise.all([this.#consumer.stop(), this.#timeProbe.stop()]);
     await Promise.all(this.#clusters.map((cluster) => cluster.stop()));
     await this.#members.close();
     if (!keepsData) rmSync(this.#options.folder, { recursive: true });
@@ -215,6 +224,10 @@ export class Holdfast implements System, Administration {
   killCompanion(seed: number): string {
     const name = pick(new Prng(seed), ['archiver', 'replicator']);
     return this.#members.signal(name, 'SIGKILL') ? name : '';
+  }
+
+  setClock({ name }: Host, offsetMs: number): void {
+    this.#members.setClock(name, offsetMs);
   }
 
   mayLoseVolume({ shard }: Host): boolean {

@@ -3,7 +3,7 @@
  * launcher, which waits for that assignment and then becomes the member. Any exit that no fault explains is a
  * violation.
  */
-import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ClusterEvent, LocalCluster, LocalMember } from '#local/cluster.ts';
@@ -28,6 +28,8 @@ const RESIDENT_BYTES = 40 * MIB;
  * releases both at this interval, so that the member's lowest resident size is the memory in use.
  */
 const RELEASE_MS = 180_000;
+/** The launcher adds the offset in a file to the wall clock of the command thread. */
+const CLOCK_POLL_MS = 100;
 const IO_MODULE = fileURLToPath(import.meta.resolve('#node/io/native/io.node'));
 /** It imports none of our sources, because Node's type stripping would add to the measured memory. */
 const LAUNCHER = `
@@ -51,6 +53,15 @@ while (!existsSync(path)) await sleep(20);
 const { gid, program } = JSON.parse(readFileSync(path, 'utf8'));
 const at = process.argv.indexOf('--max-resident-bytes');
 if (at > 0) process.argv[at + 1] = '${RESIDENT_BYTES}';
+const trueNow = Date.now;
+let offsetMs = 0;
+const clockPath = new URL(path + '.clock');
+const readClock = () => {
+  offsetMs = existsSync(clockPath) ? Number(readFileSync(clockPath, 'utf8')) : 0;
+};
+readClock();
+setInterval(readClock, ${CLOCK_POLL_MS}).unref();
+Date.now = () => trueNow() + offsetMs;
 process.setgid(gid);
 await import(program);
 `;
@@ -134,6 +145,12 @@ export class Members {
     if (pid === undefined) return false;
     if (signal === 'SIGKILL' || signal === 'SIGTERM') this.#doomed.add(pid);
     return process.kill(pid, signal);
+  }
+
+  setClock(name: string, offsetMs: number): void {
+    const path = join(this.#folder, 'hosts', `${name}.clock`);
+    writeFileSync(`${path}.new`, `${offsetMs}`, { mode: 0o644 });
+    renameSync(`${path}.new`, path);
   }
 
   /** Restarts a member gracefully with the current program. New members of its cluster get that program too. */

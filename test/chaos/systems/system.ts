@@ -45,6 +45,8 @@ export interface Administration {
   rotate(): Promise<string>;
   upgradeOne(): string;
   killCompanion(seed: number): string;
+  /** Moves the wall clock of a host away from true time; 0 corrects it. */
+  setClock(host: Host, offsetMs: number): void;
   /** Returns true at most once for each shard between two recoveries, because two lost volumes can lose data. */
   mayLoseVolume(host: Host): boolean;
 }
