@@ -117,7 +117,7 @@ export function unarchivedShards(
     .filter((name) => stateOf(archiver, name) !== 'archiving');
 }
 
-/** Returns the longest time for which a shard's removal, a suspension or a deletion waits for the archiver. */
+/** Returns the longest time for which a suspension or a deletion waits for the archiver. */
 export function archiveWaitMs({ intervalSeconds }: PointInTimeRecovery): number {
   return (intervalSeconds + 60) * 1000;
 }

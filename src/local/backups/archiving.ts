@@ -145,7 +145,7 @@ export class Archiving {
 
   /** Returns true if the members of a retired shard must keep running for the archiver. */
   delaysRemoval(shard: string): boolean {
-    return this.#delays(`the removal of shard ${shard}`, () => isChainClosed(this.#status, shard));
+    return this.#settings !== null && !isChainClosed(this.#status, shard);
   }
 
   /** Returns true until the archive has all writes that preceded the first call. */

@@ -203,7 +203,7 @@ test('a new shard waits at most five minutes for the archiver', () => {
   expect(expired.events.map(({ reason }) => reason)).toContain('ArchiveIncomplete');
 });
 
-test('a retired shard stays until its chain is closed or the wait has expired', () => {
+test('a retired shard stays until its chain is closed, however long that takes', () => {
   const retiring = (state: ShardArchiveStatus['state'], seconds: number): Plan => {
     const observed = withEmptyShard({}, state);
     const annotations = seconds === 0 ? {} : { [ANNOTATIONS.retiredAt]: NOW };
@@ -215,13 +215,11 @@ test('a retired shard stays until its chain is closed or the wait has expired', 
     const live = new Map(observed.live).set('ConfigMap/shop-0002-identity', record);
     return plan({ ...observed, live, retiring: new Set(['0002']) }, after(seconds));
   };
-  for (const waiting of [retiring('archiving', 0), retiring('archiving', 64)]) {
+  for (const waiting of [retiring('archiving', 0), retiring('archiving', 86_400)]) {
     expect(actionOf(waiting, 'retire-shard')?.waitsSince).toBe(NOW);
     expect(actionOf(waiting, 'apply-archiver')?.config.cluster.shards).toHaveLength(2);
   }
-  const ended = [retiring('closed', 1), retiring('archiving', 65)];
-  for (const one of ended) expect(actionOf(one, 'retire-shard')).not.toHaveProperty('waitsSince');
-  expect(ended.map((one) => eventsOf(one).includes('ArchiveIncomplete'))).toEqual([false, true]);
+  expect(actionOf(retiring('closed', 1), 'retire-shard')).not.toHaveProperty('waitsSince');
 });
 
 test('a suspension waits until the archive has passed the request or the wait has expired', () => {

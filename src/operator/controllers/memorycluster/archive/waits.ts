@@ -1,6 +1,6 @@
 /**
  * Decides whether a new shard, the removal of a shard, a suspension or a deletion still waits for the archiver. Each
- * wait is bounded. Its start is stored in Kubernetes, so that an operator restart does not extend it. Pure.
+ * wait except that of a removal is bounded. Its start is stored in Kubernetes, so that an operator restart does not extend it. Pure.
  */
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { ANNOTATIONS, FINALIZERS, identityConfigMapName } from '#api/names.ts';
@@ -49,12 +49,12 @@ function newShardWait(
   return { since, isExpired: Date.parse(now) - Date.parse(since) >= NEW_SHARD_WAIT_MS };
 }
 
-/** Returns null if the empty shard can be removed without a gap. */
+/** Returns null if the empty shard can be removed without a gap. The wait has no limit, because it delays no client. */
 export function removalWait(view: ArchiveInputs, shard: string, now: string): ArchiveWait | null {
   const { observed, context } = view;
   if (!isArchived(view) || isChainClosed(observed.archiver?.status ?? null, shard)) return null;
   const record = observed.live.get(`ConfigMap/${identityConfigMapName(context.name, shard)}`);
-  return waitSince(context.spec, record?.metadata.annotations?.[ANNOTATIONS.retiredAt] ?? now, now);
+  return { since: record?.metadata.annotations?.[ANNOTATIONS.retiredAt] ?? now, isExpired: false };
 }
 
 /** Returns null unless a requested suspension has not begun and the archive lacks the writes before the request. */
@@ -113,10 +113,6 @@ export function expiredWaitEvents(
     })),
     { step: 'the suspension', wait: view.suspension },
     { step: 'the deletion', wait: deletionWait(view, now) },
-    ...[...view.observed.retiring].map((shard) => ({
-      step: `the removal of shard ${shard}`,
-      wait: removalWait(view, shard, now),
-    })),
   ];
   return waits.flatMap(({ step, wait }): EventInput[] => {
     if (wait?.isExpired !== true) return [];
