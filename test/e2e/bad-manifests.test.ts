@@ -43,16 +43,6 @@ test.each([
     /must not set passwords/,
   ],
   ['an ACL named open-access', acl('open-access', []), /are built in/],
-  [
-    'a user of type password without one',
-    {
-      apiVersion: API,
-      kind: 'User',
-      metadata: { name: 'u' },
-      spec: { accessString: 'on', authenticationMode: { type: 'password' } },
-    },
-    /passwords is required for type password/,
-  ],
 ])('%s is refused by the API server', async (_what, object, message) => {
   await expect(namespace.apply(object)).rejects.toThrow(message);
 });

@@ -192,6 +192,7 @@ test('from another namespace: connections time out, as the status explains, unti
   const admit = withReal(blockOf('docs/how-to/connect.md', 'namespaceSelector'), web);
   const copyCa = withReal(blockOf('docs/how-to/connect.md', 'create configmap'), web);
   await terminal.paste(copyCa);
+  await terminal.paste(withReal(blockOf('docs/how-to/connect.md', 'create secret'), web));
   const stranger = await ClientPod.start(other, { caConfigMap: 'shop-ca' });
   const copied = await other.get<{ data: { password: string } }>('secret', 'shop-password');
   const ask = (): Promise<string> =>
