@@ -32,7 +32,10 @@ spec:
   resources:
     requests: {cpu: 500m}
     limits: {memory: 2Gi}
-  storage: {size: 4Gi}
+  storage:
+    size: 4Gi
+    # Only the backups are encrypted. To encrypt the volumes too, replace this with `secretName: backup-key`.
+    encryption: {plaintext: true}
   aclName: shop
   topology: {zoneSpread: Required}
   maintenanceWindow: sun:05:00-sun:06:00

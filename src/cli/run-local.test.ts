@@ -291,6 +291,40 @@ test('a snapshotName that cannot be restored stops a new cluster, but not an exi
   }
 });
 
+test('an omission neither opens a stored cluster nor decrypts its backup', async () => {
+  const secret = {
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name: 'key' },
+    stringData: { key: `k1 ${'ab'.repeat(32)}` },
+  };
+  const user = object('User', 'app', {
+    accessString: 'on +@all',
+    authenticationMode: { type: 'password', passwords: [{ name: 'key', key: 'key' }] },
+  });
+  const storage = { encryption: { secretName: 'key' } };
+  save(
+    secret,
+    user,
+    object('ACL', 'staff', { userNames: ['app'] }),
+    cluster('shop', { aclName: 'staff', storage }),
+  );
+  expect(await local('--once').ended).toBe(0);
+
+  save(secret, cluster('shop', { storage }));
+  const run = local('--once');
+  await run.until('spec.aclName is missing, but the cluster has users');
+  expect(await run.ended).not.toBe(0);
+
+  const backup = spawnSync(
+    process.execPath,
+    [join(import.meta.dirname, 'main.ts'), 'backup', 'shop', 'backups'],
+    { cwd: folder, encoding: 'utf8' },
+  );
+  expect(backup.stderr).toContain('is encrypted, but its backup would not be');
+  expect(existsSync(join(folder, 'backups'))).toBe(false);
+}, 120_000);
+
 test('with --once, every other value that the cluster refuses ends the command with exit code 1', async () => {
   save(cluster('shop'));
   expect(await local('--once').ended).toBe(0);

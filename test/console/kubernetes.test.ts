@@ -3,13 +3,14 @@ import { once } from 'node:events';
 import { Duplex } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { createServer } from 'node:tls';
-import { beforeEach, expect, test } from 'vitest';
+import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { EVENTS, Kubernetes, PODS, withCondition } from '#cli/testing/kubernetes.ts';
 import { startConsole } from '#console/server/server.ts';
 import { type Call, clientOf } from '#console/server/testing/client.ts';
 import { KubeClient } from '#kube/client.ts';
 import { type KubeObject, stringAt } from '#kube/object.ts';
+import { DataSessions } from '#management/data/sessions.ts';
 import { KubernetesPlatform } from '#management/kubernetes/platform.ts';
 import { createCa, issue, type KeyPair } from '#control/pki/certificate.ts';
 
@@ -171,6 +172,16 @@ async function serveMember(ca: KeyPair, name: string, times = 1): Promise<void> 
     member.emit('connection', channel);
   });
 }
+
+test('the console logs in with a generated password that it can read, until the user logs out', async () => {
+  kubernetes.putCluster({ spec: { aclName: 'generated-password' } });
+  const sessions = new DataSessions(platform);
+  onTestFinished(() => sessions.close());
+  expect((await sessions.view(SHOP)).user).toBeNull();
+  put('Secret', 'shop-connection', { password: btoa('generated') });
+  expect((await sessions.view(SHOP)).user).toBe('default');
+  expect((await sessions.logOut(SHOP)).user).toBeNull();
+});
 
 async function publishCa(): Promise<KeyPair> {
   const ca = await createCa('shop');

@@ -65,7 +65,7 @@ test('a review attributes errors to fields and writes nothing', async () => {
   expect(await invalidFields({ ...creation, name: 'other' })).toEqual([]);
   expect(await invalidFields(await edit('port', 7000))).toEqual(['spec.port']);
   expect(await invalidFields(await edit('aclName', 'typo'))).toEqual(['spec.aclName']);
-  expect(await invalidFields(await edit('aclName', ''))).toEqual(['spec.aclName']);
+  expect(await invalidFields(await edit('aclName', ' '))).toEqual(['spec.aclName']);
   expect(await invalidFields(await edit('numShards', 3))).toEqual([]);
   expect(store.resources('MemoryCluster')).toMatchObject([{ spec: { numShards: 2 } }]);
 });
@@ -92,10 +92,15 @@ test('an update survives a concurrent status change, but not a concurrent spec c
 });
 
 test('a risky change needs the name', async () => {
-  const change = await edit('aclName', undefined);
+  const change = await edit('aclName', 'open-access');
   await expect(apply(change)).rejects.toThrow('type shop to confirm');
   await apply(change, 'shop');
   expect(storedSpec()).toMatchObject({ aclName: 'open-access' });
+});
+
+test('a cluster keeps its ACL if the field is cleared', async () => {
+  await apply(await edit('aclName', undefined));
+  expect(storedSpec()).toMatchObject({ aclName: 'staff' });
 });
 
 test('a deletion needs the name, current policies and no protection', async () => {

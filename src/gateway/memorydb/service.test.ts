@@ -52,6 +52,19 @@ test.each([
   expect((await db.describeClusters({})).Clusters).toEqual([]);
 });
 
+test('as in MemoryDB, a cluster without TLS has no users', async () => {
+  const { db } = await startGateway();
+  await db.createACL({ ACLName: 'staff' });
+  const plain = { ...SHOP, TLSEnabled: false };
+  expect(await outcome(db.createCluster({ ...plain, ACLName: 'staff' }))).toMatch(
+    /^400.*TLS is disabled/,
+  );
+  await db.createCluster(plain);
+  expect(await outcome(db.updateCluster({ ClusterName: 'shop', ACLName: 'staff' }))).toMatch(
+    /^400.*TLS is disabled/,
+  );
+});
+
 test('a following cluster is available, shows its state in tags, and refuses resharding', async () => {
   const { db, reconcile, describe } = await withShop();
   const source = 'redis:6379';

@@ -121,6 +121,20 @@ test('a saved manifest changes its cluster, but cannot open or remove it', () =>
   });
 });
 
+test('a cluster without aclName is open, and a request for a generated password is refused', async () => {
+  const closed = { ...SHOP, spec: { aclName: 'generated-password' } };
+  const user = {
+    ...SHOP,
+    kind: 'User',
+    spec: { accessString: 'on', authenticationMode: { type: 'password' } },
+  };
+  for (const object of [closed, user]) {
+    await expect(store.create(object)).rejects.toThrow('only Kubernetes generates passwords');
+    expect(() => mirror(object)).toThrow('only Kubernetes generates passwords');
+  }
+  expect(await store.create(SHOP)).toMatchObject({ spec: { aclName: 'open-access' } });
+});
+
 test('a saved manifest neither admits clients without a certificate nor redirects a Snapshot', () => {
   const strict = { ...SHOP, spec: { tls: { clientAuth: 'Required' } } };
   const monday = (clusterName: string) => ({ ...SHOP, kind: 'Snapshot', spec: { clusterName } });
