@@ -124,7 +124,7 @@ export class MessageLinks {
   }
 
   #sendCount(link: Link, isLast: boolean): boolean {
-    if (this.#self.kind === 'log') return true;
+    if (!takesMessages({ identity: this.#self })) return true;
     const writer = new ByteWriter(24);
     writer.uint53(this.#processId);
     writer.uint53(this.#allCount + (this.#isOwnShard(link) ? this.#shardCount : 0));
@@ -154,6 +154,6 @@ export class MessageLinks {
   }
 }
 
-function takesMessages({ identity }: Link): boolean {
+function takesMessages({ identity }: Pick<Link, 'identity'>): boolean {
   return identity !== null && identity.takesMessages && identity.kind !== 'log';
 }

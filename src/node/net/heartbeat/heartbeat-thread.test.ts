@@ -125,6 +125,7 @@ test('heartbeats are sent and acknowledged while both command threads are blocke
   const nowMs = performance.now();
   await sleep(100);
   expect(answered(leader, follower)).toBeLessThan(nowMs + 1);
+  expect(JSON.stringify([leader.news, follower.news])).not.toContain('larger than allowed');
 });
 
 test('heartbeats stop maxStallMs after the last tick of the leader', async () => {

@@ -53,7 +53,8 @@ tls?.start();
 const links = new PeerLinks(
   {
     transport: transportOf(given.ioPath),
-    self,
+    // These links carry only heartbeats, and a peer closes one that brings a larger frame.
+    self: { ...self, takesMessages: false },
     host,
     port,
     tls,
