@@ -169,6 +169,12 @@ test('groups, rows and computed values are bounded', () => {
   expect(() => harness.search('*')).toThrow('too large');
 });
 
+test('FT.TAGVALS fails instead of omitting a field that is too large to index', () => {
+  const harness = new IndexHarness('SCHEMA g TAG');
+  harness.put('large', { g: 'tag,'.repeat(300_000) });
+  expect(() => harness.call('FT.TAGVALS', 'g')).toThrow(/of key .large., which is too large/);
+});
+
 test('FT.TAGVALS, FT.PROFILE and FT.EXPLAIN', () => {
   expect(shared.call('FT.TAGVALS', 'g')).toEqual(['', 'a-b', 'new york', 'x']);
   const profile = [

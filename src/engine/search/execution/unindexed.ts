@@ -34,7 +34,7 @@ export function guarded(context: QueryContext, field: Field, matcher: Matcher): 
 export function* refuseUnindexed(
   context: QueryContext,
   field: Field | null,
-  matcher: Matcher,
+  matcher: Pick<Matcher, 'test'>,
 ): Steps<void> {
   const unindexed = new TermLookup(context, MISSING_DICTIONARY, unindexedTermOf(field));
   if (unindexed.count === 0) return;

@@ -3,6 +3,7 @@ import type { Steps } from '#base/steps.ts';
 import { dictionaryOf } from '#engine/search/documents/analyzer.ts';
 import { execute } from '#engine/search/execution/execute.ts';
 import type { QueryContext } from '#engine/search/execution/query-context.ts';
+import { refuseUnindexed } from '#engine/search/execution/unindexed.ts';
 import { type Budgets, BYTES_PER_UNIT } from '#engine/search/limits.ts';
 import { CommonOptions } from '#engine/search/query/common-options.ts';
 import { queryOf } from '#engine/search/query/query.ts';
@@ -29,15 +30,18 @@ class DistinctTags extends TopRows<string> {
 
 export class TagValuesPlan implements Plan<string> {
   readonly options = new CommonOptions();
+  readonly #field: TagField;
   readonly #dictionary: number;
 
   constructor(field: TagField) {
+    this.#field = field;
     this.#dictionary = dictionaryOf(field);
   }
 
   *run(context: QueryContext): Steps<{ total: number; rows: string[] }> {
     const { termIndex } = context.contents;
     const tags = new DistinctTags(context);
+    yield* refuseUnindexed(context, this.#field, { test: () => true });
     yield* execute(context, ALL, ({ doc }) => {
       for (let at = termIndex.lengthOf(doc, this.#dictionary) - 1; at >= 0; at--) {
         const tag = termIndex.terms.text(termIndex.termAt(doc, this.#dictionary, at));
