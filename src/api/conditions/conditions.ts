@@ -378,6 +378,10 @@ export const CLUSTER_CONDITIONS = {
         'Fix the error in the message. Delete a failed Snapshot to retry, change `finalSnapshotName` if the name is ' +
           'taken, or clear it to delete the cluster without a final Snapshot.',
       ],
+      ArchiveIncomplete: [
+        'The cluster was deleted with `reclaimPolicy: Delete`, and keeps running until its last writes are archived.',
+        'Fix the fault in the condition `ArchiveHealthy`, set `storage.reclaimPolicy` to `Retain`, or remove `pointInTimeRecovery`.',
+      ],
       FollowFailed: [
         'The new cluster cannot copy the source in `spec.follow`.',
         'Fix the error in the message. The condition `Following` has its reason.',

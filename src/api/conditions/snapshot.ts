@@ -105,7 +105,7 @@ export const SNAPSHOT_CONDITIONS = {
       Refused: REFUSED,
       Encrypted: [
         'This backup location is encrypted, and Redis cannot read an encrypted RDB file.',
-        'Create a Snapshot with `copyOf`, `rdb: true` and a backup location without `encryption`.',
+        'Create a Snapshot with `copyOf`, `rdb: true` and a backup location with `encryption.plaintext: true`.',
       ],
       Failed: [
         'The file could not be written.',

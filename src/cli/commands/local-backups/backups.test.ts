@@ -60,6 +60,9 @@ test('a running cluster is backed up, listed, exported and restored from a termi
   expect(readFileSync(join(location, parts[0].object), 'latin1')).not.toContain('+@all');
   const rdb = object.replace('.json', '.rdb');
   expect(await holdfast('export', location, object)).toMatch(`${rdb}: `);
+  await expect(holdfast('export', location, object, '--key-file', 'key')).rejects.toThrow(
+    'Redis could not load it',
+  );
   for (const [from, name, expiry] of [
     [object, 'again', 'shift'],
     [rdb, 'moved', 'keep'],

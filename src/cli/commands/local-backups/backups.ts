@@ -96,7 +96,7 @@ export const exportRdb: Subcommand = {
   summary: 'Convert a backup to an RDB file',
   synopsis: 'export LOCATION BACKUP [--rdb-version N] [--omit KINDS]',
   description: [
-    'Convert a backup to one RDB file that Redis and Valkey can load. The file is written next to the backup. `BACKUP` is a path that `backups` prints. The command fails if the file would lack data that `--omit` does not name.',
+    'Convert a backup to one RDB file that Redis and Valkey can load. The file is written next to the backup. `BACKUP` is a path that `backups` prints. The command fails if the file would lack data that `--omit` does not name, or if the backup is encrypted.',
     LOCATION_HELP,
   ],
   examples: ['export /tmp/backups shop/ID/monday.json --omit search-indexes'],
@@ -117,6 +117,10 @@ export const exportRdb: Subcommand = {
   },
   async run(options, operands) {
     const [location, manifest] = requireOperands(operands, ['LOCATION', 'BACKUP']);
+    if (options['key-file'] !== undefined)
+      throw new UsageError(
+        'the RDB file of an encrypted backup would be encrypted too, and Redis could not load it: export a backup that was made with --plaintext',
+      );
     const given = options['rdb-version'] ?? '11';
     const version = ([10, 11, 12] as const).find((known) => String(known) === given);
     if (version === undefined) {

@@ -256,6 +256,21 @@ test('a deletion waits until the archive has passed it, the archiver is gone or 
   expect(eventsOf(expired)).toContain('ArchiveIncomplete');
 });
 
+test('a deletion that would destroy unarchived writes stalls until archiving is switched off', () => {
+  const deleted = (spec: object): Observed => {
+    const { object, ...rest } = archived({ storage: { reclaimPolicy: 'Delete' }, ...spec });
+    const metadata = {
+      ...object.metadata,
+      deletionTimestamp: NOW,
+      finalizers: [FINALIZERS.archive],
+    };
+    return { ...rest, object: { ...object, metadata } };
+  };
+  const held = plan(deleted({}), after(3600));
+  expect([held.finalizers, reasonOf(held.status, 'Stalled')]).toEqual([null, 'ArchiveIncomplete']);
+  expect(plan(deleted({ pointInTimeRecovery: null }), after(3600)).finalizers).toEqual([]);
+});
+
 test('a shard that is briefly unavailable leaves the archive healthy', () => {
   const status = archiverStatus(0, { error: UNAVAILABLE });
   const planned = plan(withArchiver(archived({}, reported(archived())), { status }), after(1));

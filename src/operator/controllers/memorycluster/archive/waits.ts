@@ -112,7 +112,10 @@ export function expiredWaitEvents(
       wait: newShardWait(view, shard, now),
     })),
     { step: 'the suspension', wait: view.suspension },
-    { step: 'the deletion', wait: deletionWait(view, now) },
+    {
+      step: 'the deletion',
+      wait: view.context.spec.storage.reclaimPolicy === 'Retain' ? deletionWait(view, now) : null,
+    },
   ];
   return waits.flatMap(({ step, wait }): EventInput[] => {
     if (wait?.isExpired !== true) return [];

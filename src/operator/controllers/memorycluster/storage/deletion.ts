@@ -12,7 +12,7 @@ import { archiveSettings } from '#api/point-in-time.ts';
 import { ownedBy } from '#kube/apply.ts';
 import { fieldAt, stringAt, type KubeObject } from '#kube/object.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
-import { deletionWait, isWaiting } from '#operator/controllers/memorycluster/archive/waits.ts';
+import { deletionWait } from '#operator/controllers/memorycluster/archive/waits.ts';
 import { hasServed } from '#operator/controllers/memorycluster/backups/restore.ts';
 import { snapshotOf } from '#operator/controllers/memorycluster/backups/snapshots.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
@@ -26,7 +26,7 @@ export interface DeletionPlan {
   readonly finalizers: readonly string[] | null;
   readonly actions: readonly Action[];
   /** Why a deleted cluster keeps running; null if it is not deleted or nothing blocks the deletion. */
-  readonly heldBy: 'protection' | 'snapshot' | 'archive' | null;
+  readonly heldBy: 'protection' | 'snapshot' | 'archive' | 'failing-archive' | null;
   /** The condition to report if the deletion needs an administrator. */
   readonly stalled: Intent | null;
 }
@@ -79,7 +79,19 @@ export function planDeletion(
   const isDue = name !== '' && withOurs(finalizers, []) !== null;
   const pending = isDue ? pendingSnapshot(view, name, deletionTimestamp) : null;
   if (pending !== null) return pending;
-  if (view !== null && isWaiting(deletionWait(view, now))) return { ...NOTHING, heldBy: 'archive' };
+  const wait = view === null ? null : deletionWait(view, now);
+  if (wait?.isExpired === false) return { ...NOTHING, heldBy: 'archive' };
+  // Retained volumes still have the writes that the archive lacks.
+  if (wait !== null && !isRetaining) {
+    const message =
+      'the archive lacks the last writes, and the deletion would destroy them: fix the fault in the condition ArchiveHealthy, ' +
+      'set storage.reclaimPolicy to Retain, or remove pointInTimeRecovery';
+    return {
+      ...NOTHING,
+      heldBy: 'failing-archive',
+      stalled: stalled('ArchiveIncomplete', message),
+    };
+  }
   if (releases.length > 0) return { ...NOTHING, actions: releases };
   return { ...NOTHING, finalizers: withOurs(finalizers, []) };
 }
@@ -169,7 +181,10 @@ function withOurs(present: readonly string[], wanted: readonly string[]): readon
   return kept.length === present.length && added.length === 0 ? null : [...kept, ...added];
 }
 
-function stalled(reason: 'DeletionProtected' | 'FinalSnapshotMissing', message: string): Intent {
+function stalled(
+  reason: 'DeletionProtected' | 'FinalSnapshotMissing' | 'ArchiveIncomplete',
+  message: string,
+): Intent {
   return { type: 'Stalled', status: 'True', reason, message };
 }
 
