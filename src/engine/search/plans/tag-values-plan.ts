@@ -41,7 +41,6 @@ export class TagValuesPlan implements Plan<string> {
   *run(context: QueryContext): Steps<{ total: number; rows: string[] }> {
     const { termIndex } = context.contents;
     const tags = new DistinctTags(context);
-    yield* refuseUnindexed(context, this.#field, { test: () => true });
     yield* execute(context, ALL, ({ doc }) => {
       for (let at = termIndex.lengthOf(doc, this.#dictionary) - 1; at >= 0; at--) {
         const tag = termIndex.terms.text(termIndex.termAt(doc, this.#dictionary, at));
@@ -49,6 +48,7 @@ export class TagValuesPlan implements Plan<string> {
         tags.add(tag);
       }
     });
+    yield* refuseUnindexed(context, this.#field, { test: () => true });
     const rows = yield* tags.drain();
     return { total: rows.length, rows };
   }
