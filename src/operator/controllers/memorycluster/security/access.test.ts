@@ -178,6 +178,7 @@ test('a mistyped aclName keeps the generated password', async () => {
     'password1',
     [digest('password1')],
   ]);
+  expect(aclNameAfterOmission('typo', cluster.observed.settings)).toBe('generated-password');
 });
 
 test('an open cluster whose ACL does not exist stays closed to other namespaces', () => {

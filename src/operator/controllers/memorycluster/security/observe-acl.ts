@@ -27,6 +27,10 @@ const GENERATED_USER: AdmittedUser = {
   },
 };
 
+function hasGeneratedUser(settings: Settings | null): boolean {
+  return settings?.users.some(({ uid }) => uid === GENERATED_USER.uid) ?? false;
+}
+
 /** Returns the cluster with its effective ACL in `spec.aclName`. */
 export function withAclName(
   cluster: Parsed<MemoryCluster>,
@@ -36,7 +40,8 @@ export function withAclName(
   const reported = aclNameOf(cluster.value);
   // The status is written after the settings, so it can still report open access when the members require a login.
   const isOutdated = reported === OPEN_ACCESS && kept !== null && !isOpenToAll(kept);
-  const spec = { ...cluster.value.spec, aclName: isOutdated ? GENERATED_PASSWORD : reported };
+  const aclName = isOutdated || hasGeneratedUser(kept) ? GENERATED_PASSWORD : reported;
+  const spec = { ...cluster.value.spec, aclName };
   return { ...cluster, value: { ...cluster.value, spec } };
 }
 
@@ -51,7 +56,7 @@ export async function observeAcl(
   if (name === GENERATED_PASSWORD) return { state: 'found', name, users: [GENERATED_USER] };
   const keptNames = keptUserNames(kept);
   const named = userNamesOf(env.caches.ACL.get(`${namespace}/${name}`));
-  if (named === null && kept?.users.some(({ uid }) => uid === GENERATED_USER.uid) === true)
+  if (named === null && hasGeneratedUser(kept))
     return { state: 'missing', name, users: [GENERATED_USER] };
   const users: AdmittedUser[] = [];
   for (const userName of named ?? keptNames) {
