@@ -311,9 +311,10 @@ test('an omission neither opens a stored cluster nor decrypts its backup', async
   );
   expect(await local('--once').ended).toBe(0);
 
-  save(secret, cluster('shop', { storage }));
+  save(secret, cluster('shop'));
   const run = local('--once');
   await run.until('spec.aclName is missing, but the cluster has users');
+  await run.until('spec.storage.encryption.secretName is missing');
   expect(await run.ended).not.toBe(0);
 
   const backup = spawnSync(

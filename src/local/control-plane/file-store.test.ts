@@ -135,6 +135,21 @@ test('a cluster without aclName is open, and a request for a generated password 
   expect(await store.create(SHOP)).toMatchObject({ spec: { aclName: 'open-access' } });
 });
 
+test.each(['storage', 'backups'])(
+  'a saved manifest without %s.encryption does not decrypt the backups',
+  (field) => {
+    const key = {
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: { name: 'key' },
+      stringData: { key: `k1 ${'ab'.repeat(32)}` },
+    };
+    mirror(key, { ...SHOP, spec: { [field]: { encryption: { secretName: 'key' } } } });
+    const next = parseManifests('test', JSON.stringify(SHOP));
+    expect(() => manifestObjects(store, next, false)).toThrow('would store backups unencrypted');
+  },
+);
+
 test('a saved manifest neither admits clients without a certificate nor redirects a Snapshot', () => {
   const strict = { ...SHOP, spec: { tls: { clientAuth: 'Required' } } };
   const monday = (clusterName: string) => ({ ...SHOP, kind: 'Snapshot', spec: { clusterName } });

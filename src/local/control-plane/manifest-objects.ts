@@ -1,10 +1,13 @@
 /** Converts manifests to objects for the store. A set of manifests is applied entirely or not at all. */
+import { existsSync } from 'node:fs';
 import { OPEN_ACCESS } from '#api/acl.ts';
+import { isChosen, isEncrypted } from '#api/backups.ts';
 import type { Kind, MemoryCluster, ResourceOf } from '#api/kinds.ts';
 import { ANNOTATIONS } from '#api/names.ts';
 import { describeErrors, parseManifest } from '#api/schema/parse.ts';
 import { isOpenToAll } from '#control/topology/settings.ts';
 import type { KubeObject } from '#kube/object.ts';
+import { archiveLocationOf } from '#local/backups/location.ts';
 import { defineClusters } from '#local/definition.ts';
 import { clusterFiles } from '#local/files.ts';
 import { ManifestError, type Manifests, type Secret } from '#local/manifest/manifest.ts';
@@ -42,7 +45,8 @@ export function manifestObjects(
 /** Throws {@link ManifestError}. Compares with the applied settings, because no manifest is kept between runs. */
 export function checkStoredSettings(directory: string, { clusters }: Manifests): void {
   const problems = [...clusters].flatMap(([cluster, { spec }]) => {
-    const settings = intactState(clusterFiles(directory, cluster))?.settings ?? null;
+    const files = clusterFiles(directory, cluster);
+    const settings = intactState(files)?.settings ?? null;
     const ofCaptures = (settings?.captures ?? [])
       .filter(({ name, partitions }) =>
         spec.changeCaptures.some((one) => one.name === name && one.partitions !== partitions),
@@ -57,7 +61,17 @@ export function checkStoredSettings(directory: string, { clusters }: Manifests):
             'spec.aclName is missing, but the cluster has users: name their ACL, or open-access to admit every client',
           ]
         : [];
-    return [...ofCaptures, ...ofAcl].map((problem) => `MemoryCluster/${cluster}: ${problem}`);
+    const ofKey =
+      spec.storage.encryption.secretName === '' &&
+      settings !== null &&
+      existsSync(files.encryptionKey)
+        ? [
+            'spec.storage.encryption.secretName is missing, but the data of the cluster is encrypted: set it again',
+          ]
+        : [];
+    return [...ofCaptures, ...ofAcl, ...ofKey].map(
+      (problem) => `MemoryCluster/${cluster}: ${problem}`,
+    );
   });
   if (problems.length > 0) throw new ManifestError(problems);
 }
@@ -106,6 +120,14 @@ function clusterProblem(
   if (withLocalAcl(next).spec.aclName === OPEN_ACCESS && aclName !== OPEN_ACCESS) {
     return `removing the ACL ${aclName} opens the cluster to all clients and requires a restart`;
   }
+  // The archiver and the backup jobs would stop encrypting at once, without a restart of the members.
+  const { backups } = next.spec;
+  if (
+    isEncrypted(archiveLocationOf(previous.spec)) &&
+    !isEncrypted(archiveLocationOf(next.spec)) &&
+    !isChosen(backups.encryption)
+  )
+    return 'removing the encryption key would store backups unencrypted: set it again, or set backups.encryption.plaintext to true';
   if (!restarts) return '';
   if (tls.clientAuth === 'Required' && next.spec.tls.clientAuth !== 'Required') {
     return 'lowering tls.clientAuth admits clients without a certificate and requires a restart';
