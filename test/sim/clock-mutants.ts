@@ -21,7 +21,7 @@ export const CLOCK_MUTANTS: readonly Mutant[] = [
   mutant(
     'time: no rewind',
     'shard-time.ts',
-    'return isAhead && formatLevel >= LEVEL && settings !== null;',
+    'return this.isAhead && formatLevel >= LEVEL && settings !== null;',
     'return false;',
   ),
   mutant(

@@ -1,9 +1,11 @@
 /** Tests a shard that starts from an initial snapshot, which every first voter holds before the log exists. */
 import { expect, test } from 'vitest';
+import { Engine } from '#engine/commands/testing/engine.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { fileOf, HEAD } from '#storage/snapshot/testing/file.ts';
-import { ask } from './clients/ask.ts';
+import { ask, pass } from './clients/ask.ts';
 import type { SimConnection } from './clients/client.ts';
+import { EPOCH_MS } from './parts/clock.ts';
 import type { SimMember } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';
 
@@ -86,4 +88,28 @@ test('the replacement for a lost disk receives the initial snapshot', () => {
   expect(newcomer.disk.snapshots.files.map(({ index }) => index)).toEqual([1]);
   expect(newcomer.digest().digest).toBe(primary.digest().digest);
   expect(newcomer.member?.keyspace.size).toBe(KEYS + 1);
+});
+
+test('a shard whose initial snapshot is dated a day ahead expires its keys on time', () => {
+  const begin = (voters: readonly string[]): Uint8Array => {
+    const engine = new Engine();
+    engine.keyspace.nowMs = EPOCH_MS;
+    engine.call('SET', 'session', '1', 'PXAT', `${EPOCH_MS + 10_000}`);
+    return fileOf(engine.keyspace, {
+      ...HEAD,
+      index: 1,
+      term: 1,
+      configIndex: 0,
+      membership: { voters, learners: [] },
+      settings: new Uint8Array(0),
+      shardTimeMs: EPOCH_MS + 86_400_000,
+    });
+  };
+  const shard = new SimShard({ seed: 1, begin });
+  // The primary runs for a while before it gets its first settings.
+  pass(shard, 3000);
+  const client = shard.connect(shard.ready());
+  expect(ask(shard, client, 'EXISTS', 'session')).toBe(1);
+  pass(shard, 7100);
+  expect(ask(shard, client, 'EXISTS', 'session')).toBe(0);
 });

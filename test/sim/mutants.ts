@@ -250,10 +250,10 @@ export const MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'src/node/shard/member.ts',
-        find: 'digest: (digest) => this.snapshots.confirmed(digest),',
+        find: 'digest: (digest) => this.#checkpoints.digestApplied(digest),',
         replace:
           'digest: (digest) => {\n' +
-          '        this.snapshots.confirmed(digest);\n' +
+          '        this.#checkpoints.digestApplied(digest);\n' +
           '        this.#ports.disk.dropBefore(digest.index + 1);\n' +
           '      },',
       },

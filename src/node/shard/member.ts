@@ -487,7 +487,9 @@ export class Member implements MemberState {
   }
 
   #mayDelete(nowMs: number): boolean {
-    return this.gate.allows('deletion', nowMs) && !this.snapshots.isBacklogged;
+    return (
+      this.gate.allows('deletion', nowMs) && !this.snapshots.isBacklogged && !this.time.isAhead
+    );
   }
 
   /** Client input is throttled because too much data waits for its commit. */

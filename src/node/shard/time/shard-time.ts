@@ -71,9 +71,14 @@ export class ShardTime {
     return this.clock.ownMs - nowMs;
   }
 
+  /** The log's time is far ahead of a majority of the clocks. A new shard or one with older members cannot rewind it yet. */
+  get isAhead(): boolean {
+    return this.clock.leadMs(this.#member.applier.shardTimeMs) > MAX_LEAD_MS;
+  }
+
   /** The time may be wrong, so no command may use it. */
   get isInDoubt(): boolean {
-    return !this.clock.isConfirmed || this.#isAhead;
+    return !this.clock.isConfirmed || this.#mustRewind;
   }
 
   tick(nowMs: number): void {
@@ -101,7 +106,7 @@ export class ShardTime {
       this.clock.confirm();
       this.#wasInDoubt = true;
     }
-    if (state === 'primary' && this.#isAhead && applier.appliedIndex >= this.#rewindIndex)
+    if (state === 'primary' && this.#mustRewind && applier.appliedIndex >= this.#rewindIndex)
       this.#rewind();
   }
 
@@ -115,16 +120,15 @@ export class ShardTime {
   }
 
   /** Snapshots record a rewind with the settings, so it waits for the first ones. */
-  get #isAhead(): boolean {
-    const { applier, formatLevel, settings } = this.#member;
-    const isAhead = this.clock.leadMs(applier.shardTimeMs) > MAX_LEAD_MS;
-    return isAhead && formatLevel >= LEVEL && settings !== null;
+  get #mustRewind(): boolean {
+    const { formatLevel, settings } = this.#member;
+    return this.isAhead && formatLevel >= LEVEL && settings !== null;
   }
 
   #rewind(): void {
     const { raft } = this.#member;
     const timeMs = this.clock.wallMs();
-    if (!this.clock.isConfirmed || !this.#isAhead) return;
+    if (!this.clock.isConfirmed || !this.#mustRewind) return;
     this.#rewindIndex = raft.propose(KIND_REWIND, encodeRewind(timeMs), this.clock.monotonicMs());
     // Registering the proposal makes checkpoints wait until it is applied.
     if (this.#rewindIndex > 0) void this.#proposals.wait(this.#rewindIndex, raft.term);
