@@ -19,7 +19,7 @@ import { Link } from './link.ts';
 import type { LinkOwner } from './link.ts';
 import { STORM_SOCKETS } from './listener.ts';
 import { QUIET_TICKS } from './liveness.ts';
-import { MessageLinks } from './message-links.ts';
+import { MessageLinks } from './pubsub/message-links.ts';
 import { PeerStreams } from './peer-streams.ts';
 import { decodeIntroduction, type Introduction } from './proxy-handshake.ts';
 import { Target } from './target.ts';

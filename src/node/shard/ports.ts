@@ -184,7 +184,7 @@ export const PEER_FRAME_CLOCK = 14;
 export const PEER_FRAME_FRESHNESS = 15;
 /** A loss notice for Pub/Sub messages (`#node/cluster/relayed-message.ts`). Older versions ignore it. */
 export const PEER_FRAME_MESSAGE_LOST = 16;
-/** The number of messages that a member has relayed (`#node/net/message-links.ts`). Older versions ignore it. */
+/** The number of messages that a member has relayed (`#node/net/pubsub/message-links.ts`). Older versions ignore it. */
 export const PEER_FRAME_MESSAGE_COUNT = 17;
 
 /** Links to other members; best effort, as Raft assumes: frames may be lost, never changed. */

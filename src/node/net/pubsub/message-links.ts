@@ -22,8 +22,8 @@ import {
   PEER_FRAME_MESSAGE_COUNT,
   PEER_FRAME_MESSAGE_LOST,
 } from '#node/shard/ports.ts';
-import type { PeerIdentity } from './hello.ts';
-import type { Link } from './link.ts';
+import type { PeerIdentity } from '#node/net/hello.ts';
+import type { Link } from '#node/net/link.ts';
 
 /** The parts of a link's queue that messages and loss notices may fill. The rest is for Raft and other frames. */
 const MESSAGE_SHARE = 0.25;

@@ -10,9 +10,9 @@ import {
   TO_SHARD,
 } from '#node/cluster/relayed-message.ts';
 import { PEER_FRAME_MESSAGE, PEER_FRAME_MESSAGE_LOST } from '#node/shard/ports.ts';
-import type { PeerIdentity } from './hello.ts';
-import { PeerLinks } from './peers.ts';
-import { identityOf } from './testing/identity.ts';
+import type { PeerIdentity } from '#node/net/hello.ts';
+import { PeerLinks } from '#node/net/peers.ts';
+import { identityOf } from '#node/net/testing/identity.ts';
 
 const QUEUED_BYTES = 400_000;
 
