@@ -199,9 +199,10 @@ export class Access {
   }
 
   #whyRevoked({ name, passwordSha256 }: UserSetting): string {
-    const { store, cluster } = this.#world;
+    const { store } = this.#world;
     const spec = store.get('User', name)?.spec;
-    const acl = store.get('ACL', stringAt(cluster, 'status', 'acl', 'name'));
+    // Only this ACL ever has users, so it also decides while the name is mistyped.
+    const acl = store.get('ACL', 'apps');
     if (spec === undefined) return 'its User was deleted';
     if (stringAt(spec, 'accessString').startsWith('off')) return 'it is off';
     if (acl !== undefined && !listAt(acl, 'spec', 'userNames').includes(name))

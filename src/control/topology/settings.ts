@@ -156,14 +156,20 @@ export function decideSettings(
     JSON.stringify(kept.tokenTrust) === JSON.stringify(tokenTrust) &&
     JSON.stringify(kept.captures ?? []) === JSON.stringify(captures) &&
     JSON.stringify(kept.parameters) === JSON.stringify(parameters);
-  if (asApplied && originsOf(kept.users) === originsOf(users)) {
+  const aclName =
+    acl.state === 'found' ? acl.name : acl.state === 'missing' ? kept?.aclName : undefined;
+  if (asApplied && originsOf(kept.users) === originsOf(users) && kept.aclName === aclName) {
     return { settings: kept, changed: false };
   }
-  // Members need no new revision for uids that the stored settings lacked, or for the sources of passwords.
+  // Members need no new revision for uids that the stored settings lacked, or for the origin of the users.
   const revision = asApplied ? kept.revision : Math.max(kept?.revision ?? 0, newestRevision) + 1;
   const tokens = tokenTrust === undefined ? {} : { tokenTrust };
   const feeds = captures.length === 0 ? {} : { captures };
-  return { settings: { revision, users, parameters, ...tokens, ...feeds }, changed: true };
+  const origin = aclName === undefined ? {} : { aclName };
+  return {
+    settings: { revision, users, parameters, ...origin, ...tokens, ...feeds },
+    changed: true,
+  };
 }
 
 /** True if a client gets access without a password or a token. */

@@ -259,6 +259,8 @@ export interface Settings {
   readonly revision: number;
   readonly users: readonly UserSetting[];
   readonly parameters: Readonly<Record<string, string>>;
+  /** The last existing ACL that the users came from. Only the control plane reads it. */
+  readonly aclName?: string;
   /** Absent if no user has token login. */
   readonly tokenTrust?: TokenTrust;
   /** Absent if the cluster has no change capture. Members below format level 8 drop it. */

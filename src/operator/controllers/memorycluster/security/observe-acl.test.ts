@@ -39,3 +39,35 @@ test('a user counts as deleted only if the API server confirms it, not if it is 
     ],
   });
 });
+
+test('while aclName is mistyped, a user that leaves the previous ACL is revoked', async () => {
+  const caches = emptyCaches();
+  const metadata = { namespace: 'app', uid: 'u1' };
+  const resource = (kind: string, name: string, spec: object) => ({
+    apiVersion: 'holdfast.dev/v1alpha1',
+    kind,
+    metadata: { ...metadata, name },
+    spec,
+  });
+  const names = ['stays', 'leaves'];
+  for (const name of names)
+    server.put(
+      USERS,
+      resource('User', name, { accessString: 'on', authenticationMode: { type: 'no-password' } }),
+    );
+  caches.ACL.set(resource('ACL', 'apps', { userNames: ['stays'] }));
+  const users = names.map((name) => ({
+    name,
+    on: true,
+    passwordSha256: [],
+    noPassword: true,
+    accessString: 'on',
+    uid: 'u1',
+  }));
+  const kept = { revision: 1, users, parameters: {}, aclName: 'apps' };
+  const env = { client, caches, secrets: new SecretReader(client) };
+  expect(await observeAcl(env, 'app', 'typo', kept)).toMatchObject({
+    state: 'missing',
+    users: [{ name: 'stays' }],
+  });
+});

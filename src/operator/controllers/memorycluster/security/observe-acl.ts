@@ -59,7 +59,9 @@ export async function observeAcl(
   if (named === null && hasGeneratedUser(kept))
     return { state: 'missing', name, users: [GENERATED_USER] };
   const users: AdmittedUser[] = [];
-  for (const userName of named ?? keptNames) {
+  // While the name is mistyped, the previous ACL can still revoke a user.
+  const previous = userNamesOf(env.caches.ACL.get(`${namespace}/${kept?.aclName ?? ''}`));
+  for (const userName of named ?? keptNames.filter((one) => previous?.includes(one) ?? true)) {
     const user =
       env.caches.User.get(`${namespace}/${userName}`) ??
       // The cache may be stale, for example on a new leader. Ask the API server before locking a user out.
