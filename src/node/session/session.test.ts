@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
+import { sha256 } from '#protocol/acl/sha256.ts';
+import { continueAs, profileOf } from './connection/profile.ts';
 import { APP_USER, CLOSED_DEFAULT, request, slotOfText, TestHost } from './testing/host.ts';
 
 // Input
@@ -264,7 +266,7 @@ test('connections of a removed or disabled user are closed, and others get the n
   const gone = host.connect();
   app.send('auth', 'app', 'secret');
   gone.send('auth', 'gone', 'secret');
-  host.setUsers([CLOSED_DEFAULT, { ...APP_USER, passwordSha256: [], accessString: '~b:* +get' }]);
+  host.setUsers([CLOSED_DEFAULT, { ...APP_USER, accessString: '~b:* +get' }]);
   expect(gone.connection.state).toBe('destroyed');
   expect(app.connection.state).toBe('open');
   expect(app.send('get', 'b:1')).toBe('$-1\r\n');
@@ -273,12 +275,34 @@ test('connections of a removed or disabled user are closed, and others get the n
   expect(app.connection.state).toBe('destroyed');
 });
 
+test('a removed password closes the connections that logged in with it, also through a replica', () => {
+  const [old, next] = ['secret', 'next'].map((password) => sha256(utf8(password)));
+  const host = new TestHost([CLOSED_DEFAULT, { ...APP_USER, passwordSha256: [old, next] }]);
+  const [stale, switched, proxied] = [host.connect(), host.connect(), host.connect()];
+  stale.send('auth', 'app', 'secret');
+  switched.send('auth', 'app', 'secret');
+  switched.send('auth', 'app', 'next');
+  expect(continueAs(proxied.session, profileOf(stale.session, host.nowMs))).toBe(true);
+  host.setUsers([CLOSED_DEFAULT, { ...APP_USER, passwordSha256: [next] }]);
+  const states = [stale, switched, proxied].map(({ connection }) => connection.state);
+  expect(states).toEqual(['destroyed', 'open', 'destroyed']);
+});
+
+test('when a user starts to need a password, only the connections that sent it stay open', () => {
+  const host = new TestHost([CLOSED_DEFAULT, { ...APP_USER, noPassword: true }]);
+  const [guessed, prepared] = [host.connect(), host.connect()];
+  guessed.send('auth', 'app', 'anything');
+  prepared.send('auth', 'app', 'secret');
+  host.setUsers([CLOSED_DEFAULT, APP_USER]);
+  expect([guessed.connection.state, prepared.connection.state]).toEqual(['destroyed', 'open']);
+});
+
 test('a user that is deleted and created again within one change loses its connections', () => {
   const host = new TestHost([CLOSED_DEFAULT, APP_USER]);
   const app = host.connect();
   app.send('auth', 'app', 'secret');
   host.setUsers([CLOSED_DEFAULT, { ...APP_USER, uid: 'first' }]);
-  host.setUsers([CLOSED_DEFAULT, { ...APP_USER, uid: 'first', passwordSha256: [] }]);
+  host.setUsers([CLOSED_DEFAULT, { ...APP_USER, uid: 'first', accessString: '+get' }]);
   expect(app.connection.state).toBe('open');
   host.setUsers([CLOSED_DEFAULT, { ...APP_USER, uid: 'second' }]);
   expect(app.connection.state).toBe('destroyed');

@@ -24,20 +24,24 @@ const app: UserDefinition = {
 
 test('a user accepts each of its passwords and no other', () => {
   const user = table(app).find('app');
-  expect(user?.accepts(utf8('old'))).toBe(true);
-  expect(user?.accepts(utf8('new'))).toBe(true);
-  expect(user?.accepts(utf8('other'))).toBe(false);
-  expect(user?.accepts(utf8(''))).toBe(false);
+  expect(user?.accepts(sha256(utf8('old')))).toBe(true);
+  expect(user?.accepts(sha256(utf8('new')))).toBe(true);
+  expect(user?.accepts(sha256(utf8('other')))).toBe(false);
+  expect(user?.accepts(sha256(utf8('')))).toBe(false);
 });
 
 test('a disabled user accepts no password', () => {
   expect(
     table({ ...app, on: false })
       .find('app')
-      ?.accepts(utf8('old')),
+      ?.accepts(sha256(utf8('old'))),
   ).toBe(false);
   const open = { ...app, on: false, noPassword: true };
-  expect(table(open).find('app')?.accepts(utf8('old'))).toBe(false);
+  expect(
+    table(open)
+      .find('app')
+      ?.accepts(sha256(utf8('old'))),
+  ).toBe(false);
 });
 
 test('unauthenticated access needs an enabled default user without a password', () => {

@@ -10,7 +10,7 @@ import {
 } from './access-string.ts';
 import { CommandCatalog } from './catalog.ts';
 import { Selector } from './selector.ts';
-import { equalDigests, sha256 } from './sha256.ts';
+import { equalDigests } from './sha256.ts';
 
 /** The user of a new connection, until it authenticates as another user. */
 export const DEFAULT_USER = 'default';
@@ -71,11 +71,10 @@ export class User {
     return this.#passwords.length;
   }
 
-  /** Whether `password` authenticates this user. The comparison takes constant time. */
-  accepts(password: Uint8Array): boolean {
+  /** Whether the password with this SHA-256 digest authenticates this user. The comparison takes constant time. */
+  accepts(digest: string): boolean {
     if (!this.on) return false;
     if (this.noPassword) return true;
-    const digest = sha256(password);
     let found = false;
     for (const known of this.#passwords) {
       if (equalDigests(known, digest)) found = true;

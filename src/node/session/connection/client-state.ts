@@ -5,6 +5,7 @@
 import { latin1 } from '#base/bytes.ts';
 import type { AclDenial, AclLogContext } from '#protocol/acl/log.ts';
 import { resemblesToken } from '#protocol/acl/login.ts';
+import { sha256 } from '#protocol/acl/sha256.ts';
 import type { User } from '#protocol/acl/users.ts';
 import type { BlockedCommand } from '#engine/commands/blocked-command.ts';
 import type { CommandEntry } from '#engine/commands/command-index.ts';
@@ -98,6 +99,8 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   closing = false;
   /** Null unless the connection's last login used a token. */
   tokenLogin: TokenLogin | null = null;
+  /** The SHA-256 digest of the password of the connection's last login; '' if it is not known. */
+  passwordDigest = '';
   protected readonly host: Host;
   #user: User;
   #authenticated = false;
@@ -247,7 +250,8 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
   authenticate(userName: string, password: Uint8Array): boolean {
     const { users, logins, runner } = this.host;
     const user = users.find(userName);
-    const { reason, subject } = logins.check(this, user, password);
+    const digest = user === undefined || user.loginMethod === 'token' ? '' : sha256(password);
+    const { reason, subject } = logins.check(this, user, { password, digest });
     if (user === undefined || reason !== undefined) {
       const isSecret = user === undefined && resemblesToken(userName);
       this.#addToAclLog(
@@ -260,18 +264,20 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     }
     this.tokenLogin =
       subject === undefined ? null : logins.startTokenLogin(subject, connectionLifetimeMs(this.id));
+    this.passwordDigest = digest;
     this.#setUser(user);
     return true;
   }
 
   /**
    * Adopts a user that the client has already authenticated as. Returns false if the user is missing or disabled, or no
-   * longer accepts the subject of the connection's token.
+   * longer accepts the connection's password or the subject of its token.
    */
   continueAs(userName: string): boolean {
     const user = this.host.users.find(userName);
     if (user === undefined || !this.mayUse(user)) return false;
     if (this.tokenLogin !== null && !user.acceptsSubject(this.tokenLogin.subject)) return false;
+    if (this.passwordDigest !== '' && !user.accepts(this.passwordDigest)) return false;
     this.#setUser(user);
     return true;
   }
@@ -310,6 +316,7 @@ export abstract class ClientState<Host extends ClientStateHost = ClientStateHost
     this.#user = this.host.users.default;
     this.#authenticated = false;
     this.tokenLogin = null;
+    this.passwordDigest = '';
     this.authRequired = this.#needsAuth();
     this.authChanged();
     this.clientName = '';

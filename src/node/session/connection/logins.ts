@@ -44,6 +44,12 @@ interface Candidate {
   mayUse(user: User): boolean;
 }
 
+/** What a client sent to log in. `digest` is the SHA-256 digest of `password`, or '' for a token. */
+interface Credential {
+  readonly password: Uint8Array;
+  readonly digest: string;
+}
+
 interface Expiring {
   readonly tokenLogin: TokenLogin | null;
   closeAfterPendingReplies(): void;
@@ -67,8 +73,8 @@ export class Logins {
   }
 
   /** @param user undefined if no user has the name that the client sent. */
-  check(client: Candidate, user: User | undefined, password: Uint8Array): LoginResult {
-    const result = this.#resultOf(client, user, password);
+  check(client: Candidate, user: User | undefined, credential: Credential): LoginResult {
+    const result = this.#resultOf(client, user, credential);
     this.audit({
       audit: result.reason === undefined ? 'login' : 'login-failed',
       ...(user === undefined ? {} : { user: user.name, method: user.loginMethod }),
@@ -118,11 +124,15 @@ export class Logins {
     this.#nextExpiryMs = Math.max(nextMs, nowMs + EXPIRY_CHECK_MS);
   }
 
-  #resultOf(client: Candidate, user: User | undefined, password: Uint8Array): LoginResult {
+  #resultOf(
+    client: Candidate,
+    user: User | undefined,
+    { password, digest }: Credential,
+  ): LoginResult {
     if (user === undefined) return { reason: 'unknown-user' };
     if (!client.mayUse(user)) return { reason: 'disabled-user' };
     if (user.loginMethod !== 'token')
-      return user.accepts(password) ? {} : { reason: 'wrong-password' };
+      return user.accepts(digest) ? {} : { reason: 'wrong-password' };
     // EXEC cannot be parked between its commands, so it could exceed the budget without bound.
     if (client.inTransaction) return { reason: 'token-in-transaction' };
     const { clock, tokens } = this.#ports;

@@ -12,6 +12,7 @@ export interface ClientProfile {
   readonly user: string | null;
   /** The result of a token login. The token itself is not kept, and may have expired since. */
   readonly tokenLogin: { readonly subject: string; readonly remainingMs: number } | null;
+  readonly passwordDigest: string;
   readonly protocol: 2 | 3;
   readonly database: number;
   readonly name: string;
@@ -33,6 +34,7 @@ export function profileOf(session: Session, nowMs: number): ClientProfile {
       subject: tokenLogin.subject,
       remainingMs: tokenLogin.untilMs - nowMs,
     },
+    passwordDigest: session.passwordDigest,
     protocol: session.protocol,
     database: session.database,
     name: clientName,
@@ -47,7 +49,7 @@ export function profileOf(session: Session, nowMs: number): ClientProfile {
 }
 
 /**
- * Applies a profile to a new session. Returns false if its user no longer exists. Fields that a member of another
+ * Applies a profile to a new session. Returns false if its login is no longer valid. Fields that a member of another
  * version omits keep their defaults.
  */
 export function continueAs(session: Session, profile: unknown): boolean {
@@ -56,6 +58,7 @@ export function continueAs(session: Session, profile: unknown): boolean {
   session.clientName = textOf(known.name);
   session.libraryName = textOf(known.libraryName);
   session.libraryVersion = textOf(known.libraryVersion);
+  session.passwordDigest = textOf(known.passwordDigest);
   session.readOnly = known.readOnly === true;
   session.noEvict = known.noEvict === true;
   session.noTouch = known.noTouch === true;
