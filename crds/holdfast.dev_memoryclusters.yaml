@@ -2504,6 +2504,9 @@ spec:
                       description: The name of the ACL, also if spec.aclName is unset.
                       type: string
                       maxLength: 63
+                    passwordless:
+                      description: True if a user that is in effect needs neither a password nor a token.
+                      type: boolean
                     appliedRevision:
                       description: The lowest revision of the users and parameters that any member has applied.
                       type: integer

@@ -211,6 +211,7 @@ export const memoryClusterStatus = object('The observed state of the cluster.', 
   shards: present(list('The shards.', shard, 500)),
   acl: object('The applied ACL.', {
     name: required(text('The name of the ACL, also if spec.aclName is unset.', word)),
+    passwordless: flag('True if a user that is in effect needs neither a password nor a token.'),
     appliedRevision: required(
       integer('The lowest revision of the users and parameters that any member has applied.', {
         minimum: 0,

@@ -26,12 +26,22 @@ test.each([
   const kube = new Kubernetes();
   await kube.start();
   onTestFinished(() => kube.stop());
-  kube.putCluster({ spec: { ...spec, ...change } });
+  const acl = { name: 'shop', passwordless: false, appliedRevision: 1, desiredRevision: 1 };
+  kube.putCluster({ spec: { ...spec, ...change } }, (before) => ({ ...before, acl }));
   kube.refuse = ({ path }) => (path === ALERT_RULES_PATH ? rules : null);
   const { stdout } = await kube.run(status, ['shop'], { output: 'json' });
   const view = JSON.parse(stdout) as { missingForProduction: { item: string; remedy: string }[] };
   const lines = view.missingForProduction.map(({ item, remedy }) => `${item}: ${remedy}`);
   expect(lines.join(';')).toMatch(expected);
+});
+
+test('a cluster lacks users while a user needs no password, whatever its aclName is', async () => {
+  const kube = new Kubernetes();
+  await kube.start();
+  onTestFinished(() => kube.stop());
+  const acl = { name: 'typo', passwordless: true, appliedRevision: 1, desiredRevision: 1 };
+  kube.putCluster({ spec: { ...spec, aclName: 'typo' } }, (before) => ({ ...before, acl }));
+  expect((await kube.run(status, ['shop'])).stdout).toMatch(/^ {2}users +set aclName/m);
 });
 
 test('a cluster in one zone lacks zones, and is still healthy', async () => {

@@ -136,7 +136,7 @@ to connect:
   primary   shop-primary.app.svc.cluster.local:6379
   Secret    shop-connection
 missing for production:
-  users                set aclName to generated-password or to an ACL, so that clients must log in
+  users                set aclName to generated-password or to an ACL whose users all have a password or a token
   backups              set snapshotRetentionLimit
   archive              set pointInTimeRecovery
   alerts               set the chart value metrics.prometheusRule.create

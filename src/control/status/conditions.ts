@@ -5,6 +5,7 @@
 import { truncatedList } from '#api/truncated-list.ts';
 import type { UserSetting } from '#protocol/admin/wire.ts';
 import { hasAllSlots } from '#control/topology/resharding.ts';
+import { hasOpenUser } from '#control/topology/settings.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import { slotRangeText } from '#control/topology/slots.ts';
 import type { ClusterFacts, ClusterIntent } from './facts.ts';
@@ -78,7 +79,8 @@ export function slotsAssigned(facts: ClusterFacts): ClusterIntent {
 export function aclSynced({ acl, settings, appliedRevision, shards }: ClusterFacts): ClusterIntent {
   const type = 'ACLSynced';
   if (acl.state === 'missing') {
-    const message = `ACL ${acl.name} not found; the last applied users remain in effect`;
+    const open = hasOpenUser(settings.users) ? ', so clients still need no password' : '';
+    const message = `ACL ${acl.name} not found; the last applied users remain in effect${open}`;
     return { type, status: 'False', reason: 'ACLNotFound', message };
   }
   if (acl.state === 'found') {

@@ -29,6 +29,7 @@ import {
 import { clockSkewed } from '#control/status/clocks.ts';
 import { hasMajority, quorum } from '#control/status/quorum.ts';
 import { reshardingProgress, shardStatus } from '#control/status/shards.ts';
+import { hasOpenUser } from '#control/topology/settings.ts';
 import type { LocalCluster, Observation } from '#local/cluster.ts';
 import type { ClusterDefinition, Desired } from '#local/definition.ts';
 import type { ClusterFiles } from '#local/files.ts';
@@ -170,6 +171,7 @@ function runningFields(
     effective: effective(definition, refused === '' ? definition.spec.numShards : shards.length),
     acl: {
       name: definition.spec.aclName,
+      passwordless: hasOpenUser(facts.settings.users),
       appliedRevision: facts.appliedRevision,
       desiredRevision: facts.settings.revision,
     },

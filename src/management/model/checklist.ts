@@ -28,8 +28,8 @@ export function missingForProduction(
   const checks: readonly (readonly [item: string, isMissing: boolean, remedy: string])[] = [
     [
       'users',
-      aclNameOf({ spec, status }) === OPEN_ACCESS,
-      'set aclName to generated-password or to an ACL, so that clients must log in',
+      status?.acl?.passwordless ?? aclNameOf({ spec, status }) === OPEN_ACCESS,
+      'set aclName to generated-password or to an ACL whose users all have a password or a token',
     ],
     ['zones', !isSpread, isPlaced ? 'spread each shard across three zones' : 'not known yet'],
     ['replicas', spec.numReplicasPerShard === 0, 'set numReplicasPerShard to at least 1'],

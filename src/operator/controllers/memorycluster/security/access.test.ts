@@ -166,6 +166,23 @@ test('a rotated password is published only after the members accept it, and the 
   ]);
 });
 
+test('a password is not rotated while its connection Secret cannot be written', () => {
+  const cluster = new Cluster()
+    .write({ aclName: 'generated-password' }, GENERATED)
+    .applyOnMembers();
+  const error = {
+    reason: 'NameTaken',
+    object: 'Secret/shop-connection',
+    message: 'is taken',
+  } as const;
+  cluster.observed = { ...cluster.observed, applyErrors: [error] };
+  cluster.request('rotate-password', '@1').applyOnMembers();
+  expect([cluster.accepted, cluster.results]).toEqual([
+    [digest('password1')],
+    [expect.stringMatching(/cannot write Secret.shop-connection \(NameTaken\): is taken/)],
+  ]);
+});
+
 test('a mistyped aclName keeps the generated password', async () => {
   const cluster = new Cluster()
     .write({ aclName: 'generated-password' }, GENERATED)
@@ -187,7 +204,10 @@ test('an open cluster whose ACL does not exist stays closed to other namespaces'
     { state: 'missing', name: 'typo', users: [] },
   );
   expect(cluster.applyOnMembers().admitsAnySource).toBe(false);
-  expect(cluster.last.status.reachableFrom).toMatch(/^namespace app, if/);
+  const { reachableFrom, acl, conditions } = cluster.last.status;
+  expect(reachableFrom).toMatch(/^namespace app, if/);
+  expect(acl?.passwordless).toBe(true);
+  expect(conditions.find(({ type }) => type === 'ACLSynced')?.message).toMatch(/need no password/);
 });
 
 test('the policy admits other namespaces only while every member requires a login', () => {

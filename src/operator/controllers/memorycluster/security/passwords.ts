@@ -6,6 +6,7 @@
  * when it starts. Members and connection Secrets get only passwords that are already stored.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { connectionSecretName } from '#api/names.ts';
 import { sha256 } from '#protocol/acl/sha256.ts';
 import type { Action } from '#operator/controllers/memorycluster/actions.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
@@ -90,6 +91,10 @@ function published(view: ClusterView, password: GeneratedPassword): GeneratedPas
 type Outcome = GeneratedPassword | string;
 
 function rotate(view: ClusterView, password: GeneratedPassword, token: string): Outcome {
+  const secret = `Secret/${connectionSecretName(view.context.name, password.user)}`;
+  const error = view.observed.applyErrors.find(({ object }) => object === secret);
+  if (error !== undefined)
+    return `the operator cannot write ${secret} (${error.reason}): ${error.message}`;
   if (password.token === token)
     return password.next === undefined && isInEffect(view, password) ? '' : password;
   if ((password.next ?? password.previous) === undefined) return { ...password, next: '', token };

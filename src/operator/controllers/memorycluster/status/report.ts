@@ -29,6 +29,7 @@ import { replicaSelector, selectorText, withoutEmpty } from '#control/resources/
 import { reachableFrom } from '#control/resources/policies.ts';
 import { primaryHost } from '#control/resources/services.ts';
 import { shardName } from '#control/topology/members.ts';
+import { hasOpenUser } from '#control/topology/settings.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import { isReshaping } from '#control/topology/shard.ts';
 import { findNamed } from '#control/status/find-named.ts';
@@ -89,6 +90,7 @@ export function report(findings: Findings, now: string): MemoryClusterStatus {
     shards,
     acl: {
       name: spec.aclName,
+      passwordless: hasOpenUser(settings.settings.users),
       appliedRevision: settings.applied,
       desiredRevision: settings.settings.revision,
     },
