@@ -26,7 +26,8 @@ test.each([
   const kube = new Kubernetes();
   await kube.start();
   onTestFinished(() => kube.stop());
-  const acl = { name: 'shop', passwordless: false, appliedRevision: 1, desiredRevision: 1 };
+  const passwordless = 'aclName' in change;
+  const acl = { name: 'shop', passwordless, appliedRevision: 1, desiredRevision: 1 };
   kube.putCluster({ spec: { ...spec, ...change } }, (before) => ({ ...before, acl }));
   kube.refuse = ({ path }) => (path === ALERT_RULES_PATH ? rules : null);
   const { stdout } = await kube.run(status, ['shop'], { output: 'json' });
