@@ -126,13 +126,18 @@ export class Subscriptions<S extends Subscriber> {
     return this.#topics[kind].values();
   }
 
-  /** Returns the patterns that match a channel. Allocates nothing if there are no patterns. */
-  matching(channel: Uint8Array): readonly Topic<S>[] {
+  /**
+   * Returns the patterns that match a channel. Allocates nothing if there are no patterns.
+   * @param disconnect called for the subscribers of a pattern that is too costly to match, who may miss a message.
+   */
+  matching(channel: Uint8Array, disconnect: (subscriber: S) => void): readonly Topic<S>[] {
     if (this.#topics.pattern.size === 0) return NO_TOPICS;
     const out: Topic<S>[] = [];
     for (const topic of this.#topics.pattern.values()) {
       const { name } = topic;
-      if (tryGlob(name, 0, name.length, channel, 0, channel.length)) out.push(topic);
+      const matches = tryGlob(name, 0, name.length, channel, 0, channel.length);
+      if (matches === null) topic.subscribers.forEach(disconnect);
+      else if (matches) out.push(topic);
     }
     return out;
   }

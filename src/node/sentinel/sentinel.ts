@@ -133,7 +133,8 @@ export class Sentinel implements Clients {
         const message = messageOf(client.protocol, false, channel, payload);
         this.#notifications.push({ dueMs, client, kind: 'channel', name: event, message });
       }
-      for (const { name, subscribers } of this.subscriptions.matching(channel)) {
+      const patterns = this.subscriptions.matching(channel, (client) => client.evict());
+      for (const { name, subscribers } of patterns) {
         for (const client of subscribers) {
           const message = patternMessageOf(client.protocol, name, channel, payload);
           this.#notifications.push({ dueMs, client, kind: 'pattern', name: latin1(name), message });

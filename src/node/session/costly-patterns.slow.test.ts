@@ -16,8 +16,17 @@ test.each([`*${'a'.repeat(100_000)}b`, `*${'?'.repeat(100_000)}b`, `*[${'b'.repe
     expect(client.send('EVAL', "return redis.pcall('KEYS', ARGV[1])", 0, pattern)).toMatch(REFUSED);
     subscriber.send('PSUBSCRIBE', pattern);
     expect(client.send('PUBLISH', TEXT, 'x')).toBe(':0\r\n');
+    expect(subscriber.connection.state).toBe('destroyed');
   },
 );
+
+test('a client whose own message is too costly for its pattern gets the reply, and is then closed', () => {
+  const client = new TestHost().connect();
+  client.send('HELLO', 3);
+  client.send('PSUBSCRIBE', `*${'a'.repeat(100_000)}b`);
+  expect(client.send('PUBLISH', TEXT, 'x')).toBe(':0\r\n');
+  expect(client.connection.state).toBe('closed');
+});
 
 test('a long pattern that needs little backtracking still matches', () => {
   const client = new TestHost().connect();

@@ -17,6 +17,7 @@ export interface Listener extends Subscriber {
   push(push: Push): void;
   dropShardChannel(name: Uint8Array): void;
   abort(): void;
+  kill(): void;
 }
 
 /**
@@ -32,6 +33,10 @@ export type Relay = (
 
 /** The channel of client-side caching. Its messages come only from this member. */
 const INVALIDATIONS = '__redis__:invalidate';
+
+function kill(listener: Listener): void {
+  listener.kill();
+}
 
 export class Publisher {
   readonly subscriptions = new Subscriptions<Listener>();
@@ -74,7 +79,7 @@ export class Publisher {
       receivers += this.#give(topic, encode, awaited);
     }
     if (ofShard) return receivers;
-    for (const pattern of subscriptions.matching(channel)) {
+    for (const pattern of subscriptions.matching(channel, kill)) {
       const encode = (protocol: 2 | 3): Uint8Array =>
         patternMessageOf(protocol, pattern.name, channel, payload);
       receivers += this.#give(pattern, encode, awaited);
@@ -99,7 +104,7 @@ export class Publisher {
         ? [...subscriptions.topics(kind)].filter(({ name }) => latin1(name) !== INVALIDATIONS)
         : [subscriptions.topic(kind, latin1(channel)) ?? []].flat();
     const patterns = () =>
-      channel === null ? subscriptions.topics('pattern') : subscriptions.matching(channel);
+      channel === null ? subscriptions.topics('pattern') : subscriptions.matching(channel, kill);
     const affected = new Set(
       [...topics, ...(ofShard ? [] : patterns())].flatMap(({ subscribers }) => [...subscribers]),
     );
