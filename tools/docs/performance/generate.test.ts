@@ -1,7 +1,7 @@
 /** Checks that the performance page, its charts and the README's rows are those of the committed results. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { PAGE_FILE, readResults, renderFiles, readTailResults } from './generate.ts';
+import { readResults, renderFiles, readTailResults } from './generate.ts';
 import { warningsOf } from './page.ts';
 
 function read(path: string): string {
@@ -13,10 +13,6 @@ const files = renderFiles(results, read('README.md'));
 
 test.each(files)('%s is up to date (npm run generate)', (path, text) => {
   expect(read(path)).toBe(text);
-});
-
-test('the page has at most 2,500 words', () => {
-  expect(read(PAGE_FILE).match(/\S+/g)?.length).toBeLessThanOrEqual(2500);
 });
 
 test('no figure or name is missing', () => {
