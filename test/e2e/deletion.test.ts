@@ -103,7 +103,7 @@ test('suspend removes the pods, and the cluster becomes ready again on resume', 
   expect((await namespace.warnings()).filter((line) => line.startsWith('nap '))).toEqual([]);
 });
 
-test('an adopted cluster needs its own final snapshot, and a namespace deletion does not wait for one', async () => {
+test('an adopted cluster needs its own final snapshot, and a namespace deletion cannot skip one', async () => {
   const resources = { requests: { storage: '1Gi' } };
   const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'backups' } };
   const spec = { finalSnapshotName: 'goodbye', backups: { volumeClaim: { name: 'backups' } } };
@@ -134,5 +134,7 @@ test('an adopted cluster needs its own final snapshot, and a namespace deletion 
 
   const nap = await Change.begin(namespace, 'nap', { ...spec, finalSnapshotName: 'never' });
   await nap.observed();
-  await kubectl(['delete', 'namespace', namespace.name, '--wait']);
+  await expect(kubectl(['delete', 'namespace', namespace.name])).rejects.toThrow(
+    'asks for a final snapshot',
+  );
 });
