@@ -144,44 +144,86 @@ export function admitKnown<S extends Client>(
     return;
   }
   if (slot !== NO_KEYSPACE && !isRouted(session, host, entry, args, slot)) return;
+  const error = errorOfCommand(host, entry, args) ?? errorOfState(session, host, entry, args);
+  if (error !== null) refuse(session, host, entry, error);
+  else if (isHeld(session, host, entry, args)) return;
+  else if (inMulti && !entry.runsInMulti) queue(session, host, entry, args);
+  else if (!awaitsTurn(session, host, entry, args)) start(session, host, entry, args);
+}
+
+/** Returns the error for a command that breaks a rule that all origins share, or else null. */
+function errorOfCommand<S>(
+  host: AdmissionHost<S>,
+  entry: CommandEntry,
+  args: Arguments,
+): string | null {
   const fault = checkCommand('client', host, entry, args);
-  if (fault !== null) {
-    refuse(session, host, entry, errorOfFault(fault, host.limits));
-    return;
-  }
-  const shortage = growsMemory(entry, transaction) ? host.gate.findShortage() : null;
-  if (shortage !== null) {
-    refuse(session, host, entry, errorOfShortage(shortage));
-  } else if (session.inSubscribedMode && !entry.inSubscribedMode) {
-    refuse(session, host, entry, ERRORS.onlySubscribing(entry.fullName));
-  } else if (session.monitoring && (entry.isReadOnly || mayChange(host.node, entry, args))) {
-    refuse(session, host, entry, ERRORS.monitorReadsNothing);
-  } else if (!host.loaded && !entry.whileLoading) {
-    refuse(session, host, entry, ERRORS.loading);
-  } else if (host.gate.isLocked && !entry.whileBusy && host.runner.scripts.isLong) {
-    refuse(session, host, entry, host.runner.scripts.busyError);
-  } else if (host.gate.pauseMode !== null && isHeldByPause(session, host, entry, args)) {
+  return fault === null ? null : errorOfFault(fault, host.limits);
+}
+
+/** Returns the error if the state of the member or of the connection forbids the command, or else null. */
+function errorOfState<S extends Client>(
+  session: S,
+  host: AdmissionHost<S>,
+  entry: CommandEntry,
+  args: Arguments,
+): string | null {
+  const shortage = growsMemory(entry, session.transaction) ? host.gate.findShortage() : null;
+  if (shortage !== null) return errorOfShortage(shortage);
+  if (session.inSubscribedMode && !entry.inSubscribedMode)
+    return ERRORS.onlySubscribing(entry.fullName);
+  if (session.monitoring && (entry.isReadOnly || mayChange(host.node, entry, args)))
+    return ERRORS.monitorReadsNothing;
+  if (!host.loaded && !entry.whileLoading) return ERRORS.loading;
+  const isBusy = host.gate.isLocked && !entry.whileBusy && host.runner.scripts.isLong;
+  return isBusy ? host.runner.scripts.busyError : null;
+}
+
+/** Parks the command, also in a transaction, if CLIENT PAUSE or the backlog of search indexes holds it. */
+function isHeld<S extends Client>(
+  session: S,
+  host: AdmissionHost<S>,
+  entry: CommandEntry,
+  args: Arguments,
+): boolean {
+  if (host.gate.pauseMode !== null && isHeldByPause(session, host, entry, args)) {
     session.hold(entry, args);
-  } else if (host.search.isBacklogged && isThrottled(host.search, entry, args)) {
-    host.waits.add(session, 'indexing');
-    session.park(entry, args);
-  } else if (inMulti && !entry.runsInMulti) {
-    queue(session, host, entry, args);
-  } else if (host.keyspace.awaitedHaveChanged && awaitsWoken(session, host, entry, args)) {
-    // The host serves woken commands at the end of each iteration.
+    return true;
+  }
+  if (!host.search.isBacklogged || !isThrottled(host.search, entry, args)) return false;
+  host.waits.add(session, 'indexing');
+  session.park(entry, args);
+  return true;
+}
+
+/** Parks the command if woken commands or earlier token logins must run first. */
+function awaitsTurn<S extends Client>(
+  session: S,
+  host: AdmissionHost<S>,
+  entry: CommandEntry,
+  args: Arguments,
+): boolean {
+  // The host serves woken commands at the end of each iteration.
+  if (host.keyspace.awaitedHaveChanged && awaitsWoken(session, host, entry, args))
     host.waits.add(session, 'turn');
-    session.park(entry, args);
-  } else if (
-    session.memory.inputBytes > LARGE_INPUT_BYTES &&
-    lacksMemory(session, host, entry, args)
-  ) {
+  else if (!entry.withoutAuth || !host.logins.defers(session, args, host.users)) return false;
+  session.park(entry, args);
+  return true;
+}
+
+/** Runs the command, unless it lacks memory, its client has left, or its cold keys must be loaded first. */
+function start<S extends Client>(
+  session: S,
+  host: AdmissionHost<S>,
+  entry: CommandEntry,
+  args: Arguments,
+): void {
+  const { runner } = host;
+  if (session.memory.inputBytes > LARGE_INPUT_BYTES && lacksMemory(session, host, entry, args)) {
     awaitMemory(session, host, entry, args);
-  } else if (entry.withoutAuth && host.logins.defers(session, args, host.users)) {
-    session.park(entry, args);
   } else if (entry.isBlockingWrite && session.hasAbandoned(entry, args)) {
     refuse(session, host, entry, ERRORS.unblockedByClose);
   } else {
-    const { runner } = host;
     const outcome = runner.coldKeys === null ? null : runner.coldKeys.admit(session, entry, args);
     if (outcome === null) runner.run(session, entry, args);
     else if (outcome !== PARKED) refuse(session, host, entry, outcome);
