@@ -329,6 +329,11 @@ export class LocalCluster {
     });
   }
 
+  /** Applies a `maxmemory-policy` that waits for a slot migration. */
+  applyDeferredEviction(): void {
+    if (this.#reconciler !== null) this.#reconciler.appliesNow = true;
+  }
+
   /** Starts the members that are not running. */
   async #run(members: readonly Member[]): Promise<void> {
     const [state, processes] = [this.#state, this.#processes];

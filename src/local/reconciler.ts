@@ -8,7 +8,7 @@ import { NodeClientError } from '#clients/admin/errors.ts';
 import type { PeerHint, Settings, TokenTrust } from '#protocol/admin/wire.ts';
 import { unreachable } from '#base/invariant.ts';
 import { departedMembers } from '#control/safety/departed.ts';
-import { needsPendingShards, withoutWiderEviction } from '#control/safety/eviction-policy.ts';
+import { withoutWiderEviction } from '#control/safety/eviction-policy.ts';
 import { type Evidence, whyUnsafe } from '#control/safety/gate.ts';
 import { effectiveParameters } from '#protocol/config/parameters.ts';
 import {
@@ -122,6 +122,8 @@ export function isBlocked(shards: readonly ShardView[]): boolean {
 const CHANGES = { 'add-learner': 'learns', promote: 'votes', remove: 'removed' } as const;
 
 export class Reconciler {
+  /** Set by `apply-now`: the next step applies the `maxmemory-policy` although a slot migration is pending. */
+  appliesNow = false;
   #options: ReconcilerOptions;
   /** The last seen memberId for each member name. */
   readonly #memberIds = new Map<string, string>();
@@ -379,10 +381,11 @@ export class Reconciler {
     const { definition, state, tokenTrust } = this.#options;
     const { parameters, numShards } = definition.spec;
     const kept = withoutWiderEviction(parameters, state.now.settings?.parameters ?? parameters);
-    const members = shards.flatMap((shard) => shard.members);
     const waits =
       kept !== null &&
-      needsPendingShards(planned, numShards, members, this.#resharding.mayMigrate(shards));
+      !this.appliesNow &&
+      (numShards > planned.length || (planned.length > 1 && this.#resharding.mayMigrate(shards)));
+    this.appliesNow = false;
     const { settings, changed } = settingsFor(
       definition.acl,
       withLogRetention(effectiveParameters(waits ? kept : parameters), definition.spec, shards),

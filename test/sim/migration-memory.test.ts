@@ -66,15 +66,21 @@ function setUp(
   return { cluster, client, target, migrations, moving, staying, hasMoved };
 }
 
-test.each(['allkeys-lru', 'allkeys-random', 'noeviction'])(
-  `with %s, a slot that does not fit evicts nothing, and migrates after a deletion (SEED=${SEED})`,
-  (policy) => {
+test.each([
+  ['allkeys-lru', true],
+  ['allkeys-random', true],
+  ['noeviction', false],
+  ['volatile-lru', false],
+])(
+  `with %s and isScaleIn=%s, a slot that does not fit evicts nothing, and migrates after a deletion (SEED=${SEED})`,
+  (policy, isScaleIn) => {
     const prng = new Prng(SEED);
     const { cluster, client, target, migrations, moving, staying, hasMoved } = setUp(
       SEED,
       policy,
       110 + prng.below(50),
       110 + prng.below(50),
+      isScaleIn,
     );
     for (let round = 0; round < 300; round++) {
       client.ask('SET', `${TARGET}small`, String(round));
@@ -104,17 +110,14 @@ test(`a cache that its clients keep full accepts slots (SEED=${SEED})`, () => {
   expect(target.keyspace.memoryBytes).toBeLessThan(LIMIT_BYTES * 1.05);
 });
 
-test(`a burst of writes that evicts keys does not let an import evict more (SEED=${SEED})`, () => {
-  const { cluster, client, target, hasMoved } = setUp(SEED, 'allkeys-lru', 150, 100);
-  const burst = Array.from({ length: 130 }, (_, i) => `${TARGET}burst${i}`);
-  cluster.pass(3000);
-  for (const key of burst) client.ask('SET', key, VALUE);
-  cluster.pass(3000);
-  client.ask('DEL', ...burst);
-  const { evicted } = target.keyspace.statistics;
-  expect(evicted).toBeGreaterThan(0);
-  cluster.pass(12_000);
-  expect([hasMoved(), target.keyspace.statistics.evicted]).toEqual([false, evicted]);
+test(`the imports of a scale-out evict keys like client writes (SEED=${SEED})`, () => {
+  const { cluster, target, hasMoved } = setUp(SEED, 'allkeys-lru', 150, 100);
+  expect(cluster.world.runUntilDone(hasMoved, 5000)).toBe(true);
+  cluster.pass(500);
+  expect(target.keyspace.statistics.evicted).toBeGreaterThan(30);
+  expect(target.keyspace.statistics.evicted).toBeLessThan(60);
+  expect(target.keyspace.memoryBytes).toBeLessThan(LIMIT_BYTES * 1.05);
+  expect(cluster.shards.flatMap((shard) => shard.divergence())).toEqual([]);
 });
 
 test.each([100, 3000, 12_000])(
@@ -164,7 +167,7 @@ test.each([true, false])(
 
 test.each([
   ['allkeys-lru', true, 1],
-  ['allkeys-lru', false, 1],
+  ['noeviction', false, 1],
   ['allkeys-lru', true, 12],
   ['noeviction', true, 12],
 ])(
@@ -285,7 +288,8 @@ test.each(
   `a tiered target whose values %s stays within its resident limit with %s keys, isScaleIn=%s (SEED=${SEED})`,
   (values, kind, isScaleIn) => {
     const prng = new Prng(SEED);
-    const { cluster, client, source, target } = startCluster(SEED, 'allkeys-lru', 1, true);
+    const policy = isScaleIn ? 'allkeys-lru' : 'noeviction';
+    const { cluster, client, source, target } = startCluster(SEED, policy, 1, true);
     const limitBytes = target.keyspace.tier?.limitBytes ?? 0;
     // A value that is longer than a segment of the tier's file cannot spill.
     const value = values === 'can spill' ? 'x'.repeat(4000) : VALUE;
@@ -340,12 +344,13 @@ test.each([
   ['documents', 'during the copy', true],
   ['documents', 'during the copy', false],
   ['an index', 'during the copy', true],
-  ['an index', 'during the copy', false],
   ['an index', 'just before the copy', true],
-  ['an index', 'just before the copy', false],
 ])(`adding %s %s evicts nothing with isScaleIn=%s (SEED=${SEED})`, (added, time, isScaleIn) => {
   const prng = new Prng(SEED);
-  const { cluster, client, source, target } = startCluster(SEED, 'allkeys-lru');
+  const { cluster, client, source, target } = startCluster(
+    SEED,
+    isScaleIn ? 'allkeys-lru' : 'noeviction',
+  );
   const createIndex = ['FT.CREATE i SCHEMA t TAG'.split(' ')];
   const writeDocuments = Array.from({ length: 250 + prng.below(50) }, (_, i) => {
     const tags = Array.from({ length: 100 }, () => prng.below(1e9).toString(36)).join();
@@ -380,7 +385,7 @@ test.each([
   expect(target.keyspace.statistics.evicted + source.keyspace.statistics.evicted).toBe(0);
 });
 
-test(`slots whose index does not fit their source migrate only after a change to noeviction (SEED=${SEED})`, () => {
+test(`a scale-out migrates slots whose index does not fit their source (SEED=${SEED})`, () => {
   const prng = new Prng(SEED);
   const { cluster, client, source, target } = startCluster(SEED, 'volatile-lru');
   // The source cannot evict, so its backfill pauses after a part of the documents.
@@ -397,12 +402,6 @@ test(`slots whose index does not fit their source migrate only after a change to
   const { migrations } = source.slotMigration;
   migrations.setGoal([{ shard: cluster.shards[1].name, slots: [[SLOT, SLOT]] }]);
   const hasMoved = () => target.ownership.owns(SLOT);
-  cluster.pass(5000);
-  client.ask('SET', `${TARGET}small`, 'x');
-  expect([hasMoved(), target.keyspace.statistics.evicted]).toEqual([false, 0]);
-  expect(migrations.status(0).lastFailure?.reason).toMatch(/set maxmemory-policy to noeviction/);
-
-  setPolicy(cluster, 'noeviction', 3);
   expect(cluster.world.runUntilDone(hasMoved, 10_000)).toBe(true);
   cluster.pass(1000);
   expect(source.host.search.isBackfilling).toBe(false);

@@ -134,8 +134,8 @@ export const CLUSTER_CONDITIONS = {
         'Correct the value or name in the message. To remove a parameter and add an unknown one, apply two changes.',
       ],
       EvictionRefused: [
-        'The new `maxmemory-policy` could evict keys before the added shards have their slots, or before a nearly full shard has the added memory.',
-        'Wait for the rolling update or the slot migration, after which the policy applies. To evict keys now, revert the increase.',
+        'The new `maxmemory-policy` can evict more keys than the applied one, and a restart or a slot migration is pending.',
+        'Wait for the rolling update or the slot migration, after which the policy applies. To evict keys now, run `holdfast apply-now`. If restarts wait for the maintenance window, the first `apply-now` only starts them.',
       ],
       ...GROUP_REFUSALS,
       NameInvalid: [

@@ -49,7 +49,9 @@ test.each([0, 300, 700])(
       // The events of another capture are ordinary data.
       for (const [name, dataBytes] of Object.entries({ orders: keyBytes, order: memoryBytes })) {
         expect(restore(name, maxBytes, dataBytes + maxBytes)).not.toThrow();
-        expect(restore(name, maxBytes, (dataBytes + maxBytes) * 0.96)).toThrow('captures reserve');
+        expect(restore(name, maxBytes, (dataBytes + maxBytes) * 0.96)).toThrow(
+          'for change captures',
+        );
       }
     }
   },
@@ -60,7 +62,7 @@ test('RDB files without room for the reservations are refused before any transfe
   const task = { clusterMode: true, maxmemoryBytes: 192 * MIB, reservations };
   expect(() => refuseUnfit(task, SHARDS, contentOf('rdb', 160 * MIB))).not.toThrow();
   expect(() => refuseUnfit(task, SHARDS, contentOf('rdb', 170 * MIB))).toThrow(
-    'reserve 32 MiB more',
+    '32 MiB for change captures',
   );
 });
 
@@ -87,7 +89,7 @@ test.each([
       for (const excess of isMeasured ? [-MIB, 0, 1, MIB / 4] : [-18 * MIB])
         expect(() => restore(excess, policy)).not.toThrow();
       for (const excess of isMeasured ? [MIB / 4 + 1, 3 * MIB] : [-15 * MIB, 0])
-        expect(() => restore(excess, policy)).toThrow('could evict restored keys');
+        expect(() => restore(excess, policy)).toThrow('would evict keys');
     }
     expect(() => restore(kind === 'rdb' ? 0 : 3 * MIB, 'noeviction')).not.toThrow();
   }
@@ -99,7 +101,7 @@ test.each([300, 2100, 5000, 70_000])(
     const { keyBytes, restore } = backupWith(Math.floor((4 * MIB) / bytes), bytes);
     const withRoom = (spareBytes: number) =>
       restore('orders', 32 * MIB, keyBytes + 32 * MIB + spareBytes, { evicts: true });
-    expect(withRoom(-300_000)).toThrow('could evict restored keys');
+    expect(withRoom(-300_000)).toThrow('would evict keys');
     expect(withRoom(MIB)).not.toThrow();
   },
 );

@@ -1,17 +1,16 @@
 /** Refuses a restore whose data does not fit the members of the new cluster. Each check throws `DoesNotFit`. */
 import { ESTIMATE_MARGIN, MemoryEstimate, sumOfSlots } from '#backup/convert/memory-estimate.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
-import type { CheckTask, MemoryLimits, RestoreLimits } from '#protocol/backup/task.ts';
-import { LAST_WRITE_BYTES, loadableBytes } from '#protocol/config/budget.ts';
-import { fitsBackfill } from '#storage/keyspace/index-catalog.ts';
+import { limitFields } from '#protocol/backup/fit.ts';
+import type { CheckTask, RestoreLimits } from '#protocol/backup/task.ts';
+import { type ShardData, whyDoesNotFit } from '#protocol/config/data-fit.ts';
+import { BACKFILL_TOLERANCE } from '#storage/keyspace/index-catalog.ts';
 import type { RecordPartVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
 import { BackupJobError } from './errors.ts';
 import type { Content } from './restore-source.ts';
 
 /** A check of the resident limit visits every slot, so it runs only after this many bytes of the source. */
 const RESIDENT_CHECK_BYTES = 16 << 20;
-/** Covers the error of the estimates, so that the backup of a full shard fits a shard with the same captures. */
-const RESERVATION_TOLERANCE = 1.02;
 const ALL_SLOTS = [[0, SLOT_COUNT - 1]] as const;
 
 /** Rejects a backup that cannot fit the new cluster, before any data is transferred. */
@@ -29,11 +28,13 @@ export function refuseUnfit(
   // The events in a backup are unknown until `recordCounter` has read them.
   const reservedBytes = isEstimated ? unusedReservations(task, []) : 0;
   for (const { name, slots } of shards) {
-    const dataBytes = content.memoryFor(slots);
-    checkFit(content, name, dataBytes, task);
-    checkResident(content, name, content.residentFor(slots), task);
-    if (!content.isApportioned(slots))
-      checkRoom(name, { dataBytes, reservedBytes, isEstimated }, task);
+    const data = {
+      dataBytes: content.memoryFor(slots),
+      ineligibleBytes: content.residentFor(slots),
+    };
+    // The share of a split part is too rough for an eviction policy, until `recordCounter` has read its records.
+    const limits = content.isApportioned(slots) ? limitFields(task) : task;
+    checkFit(content, name, { ...data, reservedBytes, isEstimated }, limits);
   }
 }
 
@@ -65,8 +66,8 @@ export function recordCounter(
     uncheckedBytes = 0;
     const { resident } = estimate.bySlot();
     for (const { name, slots } of shards) {
-      const bytes = content.residentFor(slots) + sumOfSlots(resident, slots);
-      checkResident(content, name, bytes, limits);
+      const ineligibleBytes = content.residentFor(slots) + sumOfSlots(resident, slots);
+      checkFit(content, name, { dataBytes: 0, ineligibleBytes }, limits);
     }
   };
   const finish = (): void => {
@@ -82,7 +83,7 @@ export function recordCounter(
         : content.memoryFor(slots);
       const dataBytes = sourceBytes + (evicts ? sumOfSlots(estimate.growthBytes, slots) : 0);
       const reservedBytes = unusedReservations(limits, eventBytes);
-      checkRoom(name, { dataBytes, reservedBytes, isEstimated }, limits);
+      checkFit(content, name, { dataBytes, reservedBytes, isEstimated }, limits);
     }
   };
   return { visitor: estimate.snapshotVisitor(), checkAfter, finish };
@@ -99,39 +100,6 @@ function unusedReservations(
   );
 }
 
-interface ShardSize {
-  readonly dataBytes: number;
-  readonly reservedBytes: number;
-  /** False if a member has measured `dataBytes`. */
-  readonly isEstimated: boolean;
-}
-
-/** Refuses a shard that could evict restored keys, or has no room for the reservations of its change captures. */
-function checkRoom(
-  shard: string,
-  { dataBytes, reservedBytes, isEstimated }: ShardSize,
-  { maxmemoryBytes, maxResidentBytes, evicts }: RestoreLimits,
-): void {
-  const lacksRoom =
-    reservedBytes > 0 && dataBytes + reservedBytes > maxmemoryBytes * RESERVATION_TOLERANCE;
-  const hasMargin = evicts && isEstimated;
-  const bytes = hasMargin ? dataBytes * ESTIMATE_MARGIN : dataBytes;
-  const excessBytes = evicts ? bytes + reservedBytes - maxmemoryBytes : 0;
-  if (!lacksRoom && excessBytes <= (isEstimated ? 0 : LAST_WRITE_BYTES)) return;
-  const remedies = [
-    'more shards',
-    maxResidentBytes ? 'a larger spec.dataTiering.capacity' : 'more memory',
-    ...(reservedBytes > 0 ? ['a lower maxBytes in spec.changeCaptures'] : []),
-    ...(lacksRoom ? [] : ['maxmemory-policy: noeviction']),
-  ];
-  const reserved =
-    reservedBytes > 0 ? `, its change captures reserve ${mebibytes(reservedBytes)} more` : '';
-  const what =
-    `shard ${shard} would take ${hasMargin ? 'up to' : 'about'} ${mebibytes(bytes)}${reserved}, and its members have ${mebibytes(maxmemoryBytes)}` +
-    `${evicts ? ', so they could evict restored keys' : ''}: ${remedies.slice(0, -1).join(', ')} or ${remedies.at(-1)} are needed`;
-  throw new BackupJobError('DoesNotFit', what);
-}
-
 /**
  * A backup records sizes only for groups of slots, so the restore also checks the bytes that each shard receives. They
  * count less if the source needed less memory than its files, as streams do. RDB files were checked slot by slot.
@@ -142,52 +110,24 @@ export function memoryPerSnapshotByte(content: Content): number {
   return memoryBytes === 0 ? 1 : Math.min(1, memoryBytes / content.totalBytes);
 }
 
-/** A member accepts the write that crosses `maxmemory`, so the backup of a full shard is a little larger than that. */
-function fits({ kind, hasIndexes }: Content, bytes: number, limits: MemoryLimits): boolean {
-  const { maxmemoryBytes, maxResidentBytes } = limits;
-  if (kind === 'rdb') return bytes <= maxmemoryBytes;
-  // The overshoot follows the resident limit, and a backfill needs only resident memory.
-  if (maxResidentBytes)
-    return bytes - maxmemoryBytes <= loadableBytes(maxResidentBytes) - maxResidentBytes;
-  return (
-    bytes <= loadableBytes(maxmemoryBytes) && (!hasIndexes || fitsBackfill(bytes, maxmemoryBytes))
-  );
-}
-
+/** @param data `isEstimated` is true if no member has measured `dataBytes`. `ineligibleBytes` is always an estimate. */
 export function checkFit(
-  content: Content,
+  { kind, hasIndexes }: Content,
   shard: string,
-  bytes: number,
-  limits: MemoryLimits,
+  data: ShardData & { readonly isEstimated?: boolean },
+  limits: RestoreLimits,
 ): void {
-  if (fits(content, bytes, limits)) return;
-  const size = mebibytes(limits.maxmemoryBytes);
-  const data = content.hasIndexes ? 'keys and search indexes' : 'keys';
-  const what = limits.maxResidentBytes
-    ? `shard ${shard} would hold about ${mebibytes(bytes)}, and its members have a capacity of ` +
-      `${size} for ${data}: more shards or a larger spec.dataTiering.capacity are needed`
-    : `shard ${shard} would take about ${mebibytes(bytes)} of memory, and its members have ` +
-      `${size} for ${data}: more shards or more memory are needed`;
-  throw new BackupJobError('DoesNotFit', what);
-}
-
-function checkResident(
-  { hasIndexes }: Content,
-  shard: string,
-  bytes: number,
-  { maxResidentBytes, evicts }: RestoreLimits,
-): void {
-  const maxBytes = evicts ? bytes * ESTIMATE_MARGIN : bytes;
-  if (!maxResidentBytes || maxBytes <= maxResidentBytes) return;
-  const data = hasIndexes ? 'keys, search indexes' : 'keys';
-  const what =
-    `shard ${shard} needs at least ${mebibytes(maxBytes)} of memory for ${data} and values that cannot move to disk ` +
-    '(streams, hashes with field expiry, and values below 128 bytes or above 1 MiB), and its members have a ' +
-    `resident limit of ${mebibytes(maxResidentBytes)}: more shards or more memory are needed`;
-  throw new BackupJobError('DoesNotFit', what);
-}
-
-/** Rounds up to whole MiB, because the available and the required size may be close. */
-function mebibytes(bytes: number): string {
-  return `${Math.ceil(bytes / 2 ** 20)} MiB`;
+  const { dataBytes, reservedBytes, ineligibleBytes = 0, isEstimated = false } = data;
+  const margin = limits.evicts ? ESTIMATE_MARGIN : 1;
+  const withMargin = {
+    dataBytes: isEstimated ? dataBytes * margin : dataBytes,
+    reservedBytes,
+    ineligibleBytes: ineligibleBytes * margin,
+  };
+  // With data tiering, a backfill needs only resident memory.
+  const backfillShare = hasIndexes && !limits.maxResidentBytes ? BACKFILL_TOLERANCE : undefined;
+  const why = whyDoesNotFit(withMargin, { ...limits, share: kind === 'rdb' ? 1 : backfillShare });
+  if (why === '') return;
+  const subject = hasIndexes ? `shard ${shard}, with its search indexes,` : `shard ${shard}`;
+  throw new BackupJobError('DoesNotFit', `${subject} ${why}, or use more shards`);
 }

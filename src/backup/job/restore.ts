@@ -14,6 +14,7 @@ import { type NewShard, Resharder } from '#backup/convert/reshard.ts';
 import type { Store } from '#backup/store/store.ts';
 import { latin1 } from '#base/bytes.ts';
 import { isAtLeast } from '#base/engine-version.ts';
+import { limitFields } from '#protocol/backup/fit.ts';
 import { BackupJobError } from './errors.ts';
 import { clientsOf } from './members.ts';
 import { refuseOmissions } from './omissions.ts';
@@ -84,7 +85,7 @@ export async function uploadContent(
     const memoryPerByte = memoryPerSnapshotByte(content);
     const sendAll = async (all: boolean): Promise<void> => {
       for (const { shard, totalBytes } of deliveries) {
-        checkFit(content, shard.name, totalBytes * memoryPerByte, task);
+        checkFit(content, shard.name, { dataBytes: totalBytes * memoryPerByte }, limitFields(task));
       }
       await Promise.all(deliveries.map((delivery) => delivery.send(all)));
     };

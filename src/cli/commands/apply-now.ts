@@ -11,6 +11,7 @@ export const applyNow: Subcommand = {
   synopsis: 'apply-now CLUSTER [--yes] [--no-wait]',
   description: [
     'Apply the spec changes and the image upgrade that are waiting for the maintenance window. The operator restarts the members one at a time while the cluster keeps serving clients. Use `status` to follow the rollout.',
+    'If no change is waiting for the window, apply a `maxmemory-policy` that is waiting for restarts or a slot migration. The members may then evict keys.',
   ],
   examples: ['apply-now shop'],
   options: { ...KUBE_OPTIONS, ...CONFIRM_OPTIONS },
@@ -19,11 +20,14 @@ export const applyNow: Subcommand = {
     const asJson = wantsJson(options);
     await withKube(options, async (kube) => {
       const cluster = await findCluster(kube, name);
-      await confirm(`The members of ${name} will be restarted one at a time.`, options);
+      await confirm(
+        `The members of ${name} will be restarted one at a time, and a deferred maxmemory-policy may apply.`,
+        options,
+      );
       const request = await requestApplyNow(kube, cluster);
       if (!waitsFor(request, options)) return;
       await printResult(kube, request, asJson, {
-        Done: 'the members are being restarted one at a time',
+        Done: 'the pending changes are being applied',
         NothingToApply:
           'nothing to apply: no change is pending, and the cluster has the newest image or sets its own',
       });

@@ -12,11 +12,11 @@ function filled(...used: number[]) {
 test('fewer shards or smaller members must hold all the data with 20% to spare', () => {
   expect(whyTooFew(filled(400, 400, 800), 2)).toBe('');
   expect(whyTooFew(filled(400, 400, 801), 2)).toBe(
-    'the data takes 1601Mi, and 2 shards have room for 1600Mi (80 % of maxmemory, 1000Mi each)',
+    'with numShards 2, each shard needs 801 MiB for data, which exceeds 80% of maxmemory (1000 MiB); add memory, or delete data',
   );
-  expect(whyTooSmall(filled(400, 100), 500 * MIB)).toBe('');
-  expect(whyTooSmall(filled(401, 100), 500 * MIB)).toBe(
-    'a shard has 401Mi of data, and a member would have room for 400Mi (80 % of maxmemory, 500Mi)',
+  expect(whyTooSmall(filled(400, 100), 500 * MIB, false)).toBe('');
+  expect(whyTooSmall(filled(401, 100), 500 * MIB, false)).toBe(
+    'a shard needs 401 MiB for data, which exceeds 80% of maxmemory (500 MiB); add memory',
   );
 });
 
@@ -28,8 +28,8 @@ test('with data tiering, fewer shards must also have memory for the data that ca
       ineligibleBytes: ineligible * MIB,
     }));
   expect(whyTooFew(tiered(80), 1)).toBe('');
-  expect(whyTooFew(tiered(81), 1)).toBe(
-    'up to 162Mi of data cannot spill, and 1 shards have memory for 160Mi (80 % of the resident limit, 200Mi each)',
+  expect(whyTooFew(tiered(81), 1)).toContain(
+    'needs up to 162 MiB of memory for data that cannot spill to disk, which exceeds 80% of the resident limit (200 MiB)',
   );
 });
 
@@ -54,11 +54,11 @@ test('the memory that change captures reserve is not free', () => {
   const captures = [{ state: 'capturing', definition: { maxBytes: 500 * MIB } } as CaptureStatus];
   const captured = (...used: number[]) =>
     filled(...used).map((one) => ({ ...one, captures, reservedBytes: 500 * MIB }));
-  expect(whyTooFew(captured(200, 200), 1)).toBe('');
-  expect(whyTooFew(captured(200, 201), 1)).toContain(
-    '1 shards have room for 400Mi (80 % of maxmemory less change captures',
+  expect(whyTooFew(captured(150, 150), 1)).toBe('');
+  expect(whyTooFew(captured(150, 151), 1)).toContain(
+    'needs 301 MiB for data and 500 MiB for change captures',
   );
-  expect(whyTooSmall(captured(301), 1000 * MIB)).toContain('801Mi');
+  expect(whyTooSmall(captured(301), 1000 * MIB, false)).toContain('301 MiB for data and 500 MiB');
   expect(wantedShards(captured(350, 350))).toBe(2);
   expect(wantedShards(captured(351, 350))).toBe(3);
   // Events are within the reservation.

@@ -1,9 +1,9 @@
 /**
- * Checks whether the data fits into fewer shards or smaller members, and recommends a shard count, from the memory
- * usage that primaries report. The headroom covers concurrent writes and slots of uneven size. The functions are pure.
+ * Derives the data and the limits of a planned shard from the memory usage that primaries report, and recommends a
+ * shard count. The headroom covers concurrent writes and slots of uneven size. The functions are pure.
  */
 import type { MemberStatus } from '#protocol/admin/wire.ts';
-import { LAST_WRITE_BYTES } from '#protocol/config/budget.ts';
+import { type ShardData, whyDoesNotFit } from '#protocol/config/data-fit.ts';
 
 export type Fill = Pick<
   MemberStatus,
@@ -21,75 +21,56 @@ const MAX_FILLED = 0.8;
 /** The limit for one shard. It exceeds the average by about the tolerance of a slot assignment. */
 const MAX_FILLED_ALONE = 0.9;
 /** More shards are recommended above this usage. Fewer are recommended only if they would be at most half full. */
-const FULL = 0.7;
-const HALF_FULL = 0.5;
+const SCALE_OUT_USAGE = 0.7;
+const SCALE_IN_USAGE = 0.5;
 
 /** Returns why the data does not fit into `count` shards, or '' if it fits. */
 export function whyTooFew(primaries: readonly Fill[], count: number): string {
-  const { used, least } = sumOf(primaries);
-  const capacity = Math.floor(least * count * MAX_FILLED);
-  if (least === 0) return '';
-  if (used <= capacity) return whyTooFewForIneligible(primaries, count);
-  const less = primaries.some((one) => reservationOf(one) > 0) ? ' less change captures' : '';
-  const ofEach = `${MAX_FILLED * 100} % of maxmemory${less}, ${mib(least)} each`;
-  return `the data takes ${mib(used)}, and ${count} shards have room for ${mib(capacity)} (${ofEach})`;
+  const ineligibleBytes = primaries.reduce((sum, one) => sum + (one.ineligibleBytes ?? 0), 0);
+  const data = {
+    dataBytes: sumOf(primaries).used / count,
+    ineligibleBytes: ineligibleBytes / count,
+  };
+  const why = whyTooMuch(primaries, data, MAX_FILLED);
+  return why && `with numShards ${count}, each shard ${why}, or delete data`;
+}
+
+/** Returns why the fullest shard after a scale-in cannot hold this data, or '' if it can. */
+export function whyTooUneven(primaries: readonly Fill[], data: ShardData): string {
+  const why = whyTooMuch(primaries, data, MAX_FILLED_ALONE);
+  return (
+    why && `the slots cannot be divided evenly: one shard ${why}, delete data or raise numShards`
+  );
+}
+
+function whyTooMuch(primaries: readonly Fill[], data: ShardData, share: number): string {
+  const { reservedBytes, maxmemoryBytes } = sumOf(primaries);
+  const limits = { maxmemoryBytes, maxResidentBytes: residentLimitOf(primaries), share };
+  return whyDoesNotFit({ ...data, reservedBytes }, limits);
 }
 
 /** Returns the data size to which a migration may grow one shard. It may be infinite. */
 export function roomBytesOf(primaries: readonly Fill[]): number {
-  return Math.floor(sumOf(primaries).least * MAX_FILLED_ALONE) || Number.POSITIVE_INFINITY;
+  const { reservedBytes, maxmemoryBytes } = sumOf(primaries);
+  return Math.floor((maxmemoryBytes || Infinity) * MAX_FILLED_ALONE - reservedBytes);
 }
 
-/** Returns why a shard cannot grow to `largestBytes` although the data fits on average, or '' if it can. */
-export function whyTooUneven(primaries: readonly Fill[], largestBytes: number): string {
-  const { least } = sumOf(primaries);
-  const capacity = roomBytesOf(primaries);
-  if (largestBytes <= capacity) return '';
-  return (
-    `the slots cannot be divided evenly: one shard would get ${mib(largestBytes)} of data, and has room for ` +
-    `${mib(capacity)} (${MAX_FILLED_ALONE * 100} % of ${mib(least)}); add memory, delete data or raise numShards`
-  );
-}
-
-/** With data tiering, returns why a shard cannot hold this much data that cannot spill, or '' if it can. */
-export function whyTooUnevenForIneligible(primaries: readonly Fill[], bytes: number): string {
-  const least = residentLimitOf(primaries);
-  const capacity = Math.floor(least * MAX_FILLED_ALONE);
-  if (least === 0 || bytes <= capacity) return '';
-  return (
-    `one shard could get up to ${mib(bytes)} of data that cannot spill, and has memory for ${mib(capacity)} ` +
-    `(${MAX_FILLED_ALONE * 100} % of the resident limit, ${mib(least)}); add memory, delete data or raise numShards`
-  );
-}
-
-function whyTooFewForIneligible(primaries: readonly Fill[], count: number): string {
-  const used = primaries.reduce((sum, { ineligibleBytes = 0 }) => sum + ineligibleBytes, 0);
-  const least = residentLimitOf(primaries);
-  const capacity = Math.floor(least * count * MAX_FILLED);
-  if (least === 0 || used <= capacity) return '';
-  const ofEach = `${MAX_FILLED * 100} % of the resident limit, ${mib(least)} each`;
-  return `up to ${mib(used)} of data cannot spill, and ${count} shards have memory for ${mib(capacity)} (${ofEach})`;
-}
-
-/** With data tiering, returns why the data that cannot spill exceeds this resident limit, or '' if it fits. */
-export function whyTooSmallForIneligible(
+/**
+ * Returns why a shard's data does not fit into members with this much memory for keys, or '' if all data fits.
+ * @param isTiered true if `memoryBytes` is the resident limit of data tiering, and not `maxmemory`.
+ */
+export function whyTooSmall(
   members: readonly Fill[],
-  maxResidentBytes: number,
+  memoryBytes: number,
+  isTiered: boolean,
 ): string {
-  const used = Math.max(0, ...members.map(({ ineligibleBytes = 0 }) => ineligibleBytes));
-  const capacity = Math.floor(maxResidentBytes * MAX_FILLED);
-  if (used <= capacity) return '';
-  const ofIt = `${MAX_FILLED * 100} % of the resident limit, ${mib(maxResidentBytes)}`;
-  return `a shard has up to ${mib(used)} of data that cannot spill, and a member would have memory for ${mib(capacity)} (${ofIt})`;
-}
-
-/** Returns why a shard's data does not fit into members with this `maxmemory`, or '' if all data fits. */
-export function whyTooSmall(members: readonly Fill[], maxmemoryBytes: number): string {
-  const used = Math.max(0, ...members.map(takenBytes));
-  const capacity = Math.floor(maxmemoryBytes * MAX_FILLED);
-  if (used <= capacity) return '';
-  const ofIt = `${MAX_FILLED * 100} % of maxmemory, ${mib(maxmemoryBytes)}`;
-  return `a shard has ${mib(used)} of data, and a member would have room for ${mib(capacity)} (${ofIt})`;
+  const limits = isTiered
+    ? { maxmemoryBytes: 0, maxResidentBytes: memoryBytes, share: MAX_FILLED }
+    : { maxmemoryBytes: memoryBytes, share: MAX_FILLED };
+  const why = members
+    .map((one) => whyDoesNotFit({ ...one, dataBytes: one.memoryBytes }, limits))
+    .find(Boolean);
+  return why === undefined ? '' : `a shard ${why}`;
 }
 
 /**
@@ -97,20 +78,9 @@ export function whyTooSmall(members: readonly Fill[], maxmemoryBytes: number): s
  * @param policy the specified `maxmemory-policy`, which the primary may not have applied yet.
  */
 export function whyTooFullToPromote(primary: Fill, policy = 'noeviction'): string {
-  const { memoryBytes, reservedBytes = 0, maxmemoryBytes, maxmemoryPolicy = policy } = primary;
+  const { memoryBytes, reservedBytes, maxmemoryPolicy = policy } = primary;
   const evicts = policy !== 'noeviction' || maxmemoryPolicy !== 'noeviction';
-  const fits = maxmemoryBytes === 0 || takenBytes(primary) <= maxmemoryBytes + LAST_WRITE_BYTES;
-  if (fits || (reservedBytes === 0 && !evicts)) return '';
-  const reserved = reservedBytes > 0 ? `, change captures reserve ${mib(reservedBytes)} more` : '';
-  const remedies = [
-    ...(evicts ? ['set maxmemory-policy to noeviction'] : []),
-    ...(reservedBytes > 0 ? ['lower maxBytes in spec.changeCaptures'] : []),
-    'restart the members with more memory',
-  ];
-  return (
-    `would ${evicts ? 'evict keys' : 'refuse writes'}, because the data takes ${mib(memoryBytes)}${reserved}, ` +
-    `and maxmemory is ${mib(maxmemoryBytes)}: ${remedies.join(', or ')}`
-  );
+  return whyDoesNotFit({ dataBytes: memoryBytes, reservedBytes }, { ...primary, evicts });
 }
 
 /** Returns true if the primary lacks a specified setting that would reduce the evictions at its promotion. */
@@ -126,8 +96,8 @@ export function lacksRemedy(primary: Fill, captureBytes: number, policy = 'noevi
  */
 export function wantedShards(primaries: readonly Fill[]): number {
   if (sumOf(primaries).least === 0) return primaries.length;
-  const more = Math.ceil(shardsFilled(primaries, FULL));
-  const fewer = Math.max(1, Math.ceil(shardsFilled(primaries, HALF_FULL)));
+  const more = Math.ceil(shardsFilled(primaries, SCALE_OUT_USAGE));
+  const fewer = Math.max(1, Math.ceil(shardsFilled(primaries, SCALE_IN_USAGE)));
   return Math.max(more, Math.min(fewer, primaries.length));
 }
 
@@ -166,24 +136,22 @@ function residentLimitOf(primaries: readonly Fill[]): number {
 }
 
 /** Each shard reserves memory for change captures, so that memory is not divided among the shards. */
-function sumOf(primaries: readonly Fill[]): { readonly used: number; readonly least: number } {
-  const reserved = Math.max(0, ...primaries.map(reservationOf));
-  const limits = primaries.map(({ maxmemoryBytes }) => Math.max(0, maxmemoryBytes - reserved));
+function sumOf(primaries: readonly Fill[]) {
+  const reservedBytes = Math.max(0, ...primaries.map(reservationOf));
+  const limits = primaries.map((one) => one.maxmemoryBytes);
+  const maxmemoryBytes = limits.length === 0 ? 0 : Math.min(...limits);
   return {
-    used: primaries.reduce((sum, one) => sum + takenBytes(one) - reservationOf(one), 0),
-    least: limits.length === 0 ? 0 : Math.min(...limits),
+    used: primaries.reduce(
+      (sum, one) => sum + one.memoryBytes + (one.reservedBytes ?? 0) - reservationOf(one),
+      0,
+    ),
+    least: Math.max(0, maxmemoryBytes - reservedBytes),
+    reservedBytes,
+    maxmemoryBytes,
   };
 }
 
 function reservationOf({ captures = [] }: Fill): number {
   const running = captures.filter(({ state }) => state === 'capturing' || state === 'following');
   return running.reduce((sum, { definition }) => sum + definition.maxBytes, 0);
-}
-
-function takenBytes({ memoryBytes, reservedBytes = 0 }: Fill): number {
-  return memoryBytes + reservedBytes;
-}
-
-function mib(bytes: number): string {
-  return `${Math.ceil(bytes / 2 ** 20)}Mi`;
 }

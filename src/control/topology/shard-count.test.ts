@@ -72,7 +72,7 @@ test('shards are not removed if the data would not fit', () => {
   expect(decided(1, full)).toEqual([
     '0001',
     '0002',
-    expect.stringContaining('numShards stays 2: the data takes 120Mi'),
+    expect.stringContaining('numShards stays 2: with numShards 1, each shard needs 120 MiB'),
   ]);
 });
 

@@ -52,7 +52,7 @@ test('a policy waits for the shards that a standalone cluster gets at its restar
   expect(withLiveChanges(standalone, wanted)).toEqual(standalone);
 });
 
-test('a policy waits for added memory exactly if it can evict additional keys', () => {
+test('a policy waits for a restart exactly if it can evict additional keys', () => {
   const byScope = [
     [undefined, 'noeviction'],
     ['volatile-lru', 'volatile-ttl'],
@@ -73,9 +73,8 @@ test('a policy waits for added memory exactly if it can evict additional keys', 
           withLiveChanges(sized('512Mi', from.parameters), sized(memory, to.parameters)).spec
             .parameters,
       );
-      expect(live).toEqual(
-        [to, to, to.scope > from.scope ? from : to].map((one) => one.parameters),
-      );
+      const kept = to.scope > from.scope ? from : to;
+      expect(live).toEqual([kept, to, kept].map((one) => one.parameters));
     }
   }
 });

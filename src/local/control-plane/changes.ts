@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { withoutWiderEviction } from '#control/safety/eviction-policy.ts';
 import { isRecord } from '#kube/object.ts';
 import type { ClusterDefinition } from '#local/definition.ts';
-import { keyMemoryBytes, residentMemoryBytes } from '#local/member-arguments.ts';
+import { keyMemoryBytes } from '#local/member-arguments.ts';
 
 /** The parts of a definition besides its spec, with the names that users know them by. */
 const PARTS = [
@@ -69,19 +69,14 @@ export function withLiveChanges(
   };
 }
 
-/** A policy that evicts more keys waits for the restart that adds memory, or that allows more shards. */
+/** A policy that can evict more keys waits for a pending restart. */
 function liveParameters(
   running: ClusterDefinition,
   wanted: ClusterDefinition,
 ): ClusterDefinition['spec']['parameters'] {
   const { parameters } = wanted.spec;
-  const addsMemory = [keyMemoryBytes, residentMemoryBytes].some(
-    (bytesOf) => bytesOf(wanted) > bytesOf(running),
-  );
-  const addsShards = !running.spec.clusterMode && wanted.spec.numShards > 1;
-  return addsMemory || addsShards
-    ? (withoutWiderEviction(parameters, running.spec.parameters) ?? parameters)
-    : parameters;
+  const kept = withoutWiderEviction(parameters, running.spec.parameters);
+  return kept !== null && needsRestart(running, wanted) ? kept : parameters;
 }
 
 /** Returns the names of the fields and parts that differ and have an effect. */

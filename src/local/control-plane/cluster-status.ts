@@ -9,11 +9,7 @@ import type { MemoryClusterStatus, ShardStatus } from '#api/memorycluster-status
 import { truncatedList } from '#api/truncated-list.ts';
 import { capturesHealthy } from '#control/capture/condition.ts';
 import { dataResources } from '#control/resources/memory.ts';
-import {
-  describeDeferredEviction,
-  SLOTS_MIGRATED,
-  withoutWiderEviction,
-} from '#control/safety/eviction-policy.ts';
+import { EVICTION_DEFERRED, withoutWiderEviction } from '#control/safety/eviction-policy.ts';
 import {
   aclSynced,
   membersReachable,
@@ -213,8 +209,7 @@ function accepted({ desired: { refusals } }: Findings, current: Observation | nu
     const message = refusals.map((refusal) => refusal.message).join('; ');
     return { type, status: 'False', reason: refusals[0].reason, message };
   }
-  const deferred =
-    current !== null && defersEviction(current) ? [describeDeferredEviction(SLOTS_MIGRATED)] : [];
+  const deferred = current !== null && defersEviction(current) ? [EVICTION_DEFERRED] : [];
   if (current !== null && current.refused !== '') {
     const message = [current.refused, ...deferred].join('; ');
     return { type, status: 'False', reason: 'DataTooLarge', message };

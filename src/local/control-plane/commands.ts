@@ -60,8 +60,10 @@ export async function runCommands(
 }
 
 async function begin({ name, argument }: GivenCommand, cluster: LocalCluster): Promise<Progress> {
-  // Local mode has no maintenance window, so no change is ever deferred.
-  if (name === 'apply-now') return { result: 'Done' };
+  if (name === 'apply-now') {
+    cluster.applyDeferredEviction();
+    return { result: 'Done' };
+  }
   if (name === 'promote' || name === 'demote')
     return refused(`in local mode, run "holdfast ${name}" with --data`);
   if (name !== 'restart') return refused('local mode does not support this operation');

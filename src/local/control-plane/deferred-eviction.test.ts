@@ -10,7 +10,7 @@ import { LocalControlPlane } from './control-plane.ts';
 
 const PATIENTLY = { timeout: 90_000 };
 const SCALE_OUT = { numShards: 2, parameters: { 'maxmemory-policy': 'allkeys-lru' } };
-const DEFERRAL = 'maxmemory-policy changes after every shard has its slots';
+const DEFERRAL = 'applies after the pending restarts and slot migrations';
 
 let plane: LocalControlPlane;
 
@@ -74,13 +74,21 @@ test('Accepted reports the policy until the slots have migrated', async () => {
   await expect.poll(policy, PATIENTLY).toContain('allkeys-lru');
 });
 
-test('the policy waits for a scale-out that cannot begin, until that is reverted', async () => {
-  await createFull(false);
-  await change({ clusterMode: true });
-  await change(SCALE_OUT);
-  expect(accepted()).toMatchObject({ status: 'False', message: expect.stringContaining(DEFERRAL) });
-  expect(await policy()).toContain('noeviction');
-  await change({ numShards: 1 });
-  expect(accepted()?.status).toBe('True');
-  await expect.poll(policy, PATIENTLY).toContain('allkeys-lru');
-});
+test.each(['a revert', 'apply-now'])(
+  'the policy waits for a scale-out that cannot begin, until %s',
+  async (remedy) => {
+    await createFull(false);
+    await change({ clusterMode: true });
+    await change(SCALE_OUT);
+    expect(accepted()).toMatchObject({
+      status: 'False',
+      message: expect.stringContaining(DEFERRAL),
+    });
+    expect(await policy()).toContain('noeviction');
+    const metadata = { annotations: { 'holdfast.dev/apply-now': '1' } };
+    if (remedy === 'a revert') await change({ numShards: 1 });
+    else await plane.store.merge('MemoryCluster', 'default', 'cache', { metadata });
+    await expect.poll(() => accepted()?.message, PATIENTLY).not.toContain(DEFERRAL);
+    await expect.poll(policy, PATIENTLY).toContain('allkeys-lru');
+  },
+);

@@ -69,12 +69,8 @@ export interface MigrationHost {
   readonly holdsSlots: boolean;
   /** True if there is free memory for more keys. */
   readonly hasCapacity: boolean;
-  /** True if the memory is nearly full, and the eviction policy permits evicting some key. */
-  readonly isFullCache: boolean;
-  /** False under `noeviction`. All shards have the same policy. */
-  readonly hasEvictionPolicy: boolean;
-  /** The number of evicted keys so far. */
-  readonly evictedKeys: number;
+  /** True if the eviction policy permits evicting some key. */
+  readonly canEvict: boolean;
   /** True if the keys, including staged ones, are known to exceed this share of the memory limit. */
   exceeds(share: number): boolean;
   /** True until the size of dropped keys has been measured. */

@@ -2,13 +2,12 @@
  * Keeps slot imports within the target's memory. The size of a slice is unknown until its keys have arrived, so an
  * import that exceeds the limit is dropped, and the source retries later.
  *
- * A scale-in never evicts keys, and leaves some memory for client writes. A scale-out is the remedy for a full cache,
- * which would never accept a slice under that rule. Its imports may therefore evict keys if the shard has stayed full
- * between two evictions that are at least ten seconds apart.
+ * A scale-in never evicts keys, and leaves some memory for client writes. The imports of a scale-out follow the applied
+ * eviction policy, like client writes.
  *
  * Search indexes grow only after the target owns the keys, when it can no longer drop them. The source therefore
  * reports their index memory, and the target counts it until its indexes have caught up. That amount is unknown during
- * a backfill. Only a scale-out under `noeviction` continues then, because it is the remedy for an index that does not fit.
+ * a backfill. Only a scale-out continues then, because it is the remedy for an index that does not fit.
  *
  * With data tiering, only spills reveal how much memory they can free. The target therefore frees the memory for the
  * indexes and for client writes before it accepts the keys.
@@ -21,10 +20,6 @@ const PAUSE_FACTOR = 4;
 const LONGEST_PAUSE_MS = 60_000;
 /** The control plane plans a scale-in for at most 90% of the limit. The difference allows for measurement errors. */
 const SCALE_IN_SHARE = 0.95;
-/** A shorter burst of evictions does not make a shard a full cache. */
-const EVICTING_MS = 10_000;
-/** An offer after this long belongs to another resharding. */
-const FORGET_MS = 60_000;
 /** Reserved resident memory stays free for this long after an import, for the next one. */
 const RESERVE_MS = 10_000;
 
@@ -35,13 +30,11 @@ const INDEXING = 'the target shard is still indexing its keys, so its free memor
 
 type MemoryHost = Pick<
   MigrationHost,
-  | 'evictedKeys'
+  | 'canEvict'
   | 'exceeds'
   | 'fitsIndexGrowth'
   | 'hasCapacity'
-  | 'hasEvictionPolicy'
   | 'indexState'
-  | 'isFullCache'
   | 'releaseResident'
   | 'reserveResident'
 >;
@@ -49,12 +42,6 @@ type MemoryHost = Pick<
 export class ImportMemory {
   readonly #host: MemoryHost;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
-  /** The time of the last offer, and the number of evicted keys then. */
-  #offeredMs = Number.NEGATIVE_INFINITY;
-  #evictedKeys = 0;
-  /** The first offer that found new evictions since the shard became full; infinite for none. */
-  #evictingSinceMs = Number.POSITIVE_INFINITY;
-  #mayEvict = false;
   /** From the last offer. An import that an earlier primary accepted gets the stricter limit. */
   #isScaleIn = true;
   /** The index memory of the imports since the indexes were last current. A new primary does not know it. */
@@ -68,8 +55,7 @@ export class ImportMemory {
 
   /** True if the imports that are still copying keys must be dropped. */
   get overflows(): boolean {
-    if (this.#isScaleIn) return this.#host.exceeds(SCALE_IN_SHARE);
-    return this.#host.exceeds(1) && !(this.#mayEvict && this.#host.isFullCache);
+    return this.#host.exceeds(this.#share) && !this.#mayEvict;
   }
 
   get hasReservation(): boolean {
@@ -78,19 +64,9 @@ export class ImportMemory {
 
   /** Returns why an offered import may not start, or '' if it may. A source repeats a refused offer every second. */
   whyRefused({ indexBytes, isScaleIn }: Offer, nowMs: number): string {
-    const { evictedKeys, hasCapacity, isFullCache } = this.#host;
     this.#isScaleIn = isScaleIn;
     this.#updateUnindexed();
-    if (isScaleIn || !isFullCache || nowMs - this.#offeredMs > FORGET_MS) {
-      this.#evictingSinceMs = Number.POSITIVE_INFINITY;
-      this.#mayEvict = false;
-    } else if (evictedKeys > this.#evictedKeys) {
-      this.#evictingSinceMs = Math.min(this.#evictingSinceMs, nowMs);
-      this.#mayEvict = nowMs - this.#evictingSinceMs >= EVICTING_MS;
-    }
-    this.#offeredMs = nowMs;
-    this.#evictedKeys = evictedKeys;
-    if (!hasCapacity || (nowMs < this.#pausedUntilMs && !this.#mayEvict)) return NO_MEMORY;
+    if (!this.#host.hasCapacity || nowMs < this.#pausedUntilMs) return NO_MEMORY;
     if (this.reserve(indexBytes, nowMs)) return SPILLING;
     return indexBytes === 0 ? '' : this.whyDoesNotFit(indexBytes, 0);
   }
@@ -117,15 +93,14 @@ export class ImportMemory {
    */
   whyDoesNotFit(indexBytes: number, preparedBytes: number): string {
     const host = this.#host;
-    if (this.#mayEvict && host.isFullCache) return '';
+    if (this.#mayEvict) return '';
     const share = this.#share;
     if ((indexBytes > 0 || this.#isScaleIn) && !host.fitsIndexGrowth(indexBytes, share))
       return NO_MEMORY;
     if (indexBytes === 0 && host.indexState === 'none') return '';
     this.#updateUnindexed();
     const earlierBytes = this.#unindexedBytes + preparedBytes;
-    const awaitsIndexes = this.#isScaleIn || host.hasEvictionPolicy;
-    if (earlierBytes === 0 || (earlierBytes === Infinity && !awaitsIndexes)) return '';
+    if (earlierBytes === 0 || (earlierBytes === Infinity && !this.#isScaleIn)) return '';
     return host.fitsIndexGrowth(indexBytes + earlierBytes, share) ? '' : INDEXING;
   }
 
@@ -137,6 +112,10 @@ export class ImportMemory {
 
   dropped(startedMs: number, nowMs: number): void {
     this.#pausedUntilMs = nowMs + Math.min((nowMs - startedMs) * PAUSE_FACTOR, LONGEST_PAUSE_MS);
+  }
+
+  get #mayEvict(): boolean {
+    return !this.#isScaleIn && this.#host.canEvict;
   }
 
   get #share(): number {

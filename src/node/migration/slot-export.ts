@@ -51,7 +51,6 @@ const LONGEST_QUIET_MS = 5000;
 const LONGEST_SILENCE_MS = 10_000;
 
 const SIZE_UNKNOWN = 'the size of the slots is unknown until the search indexes are built';
-const SCALE_OUT_REMEDY = 'to migrate them now, set maxmemory-policy to noeviction';
 
 type Phase = 'starting' | 'offering' | 'copying' | 'settling' | 'deciding' | 'over';
 
@@ -239,9 +238,7 @@ export class SlotExport {
   /** Stores the result of a measurement. Returns why the export must wait for a backfill, or ''. */
   #takeSize({ bytes, isComplete }: IndexSize): string {
     this.#indexBytes = bytes;
-    if (isComplete) return '';
-    if (this.slice.isScaleIn) return SIZE_UNKNOWN;
-    return this.#host.hasEvictionPolicy ? `${SIZE_UNKNOWN}; ${SCALE_OUT_REMEDY}` : '';
+    return !isComplete && this.slice.isScaleIn ? SIZE_UNKNOWN : '';
   }
 
   #start(): void {

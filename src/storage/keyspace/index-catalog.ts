@@ -9,7 +9,7 @@ export const CATALOG_LEVEL = 6;
 /** The level for synonyms, dictionaries, and the field types and options that members of level 6 cannot parse. */
 export const EXTENDED_CATALOG_LEVEL = 7;
 /** A full member is slightly over `maxmemory`, and must still be able to rebuild its indexes after a restart. */
-const BACKFILL_TOLERANCE = 1.05;
+export const BACKFILL_TOLERANCE = 1.05;
 
 /** Returns 0 if no index was ever defined. */
 export function catalogVersion(catalog: LibraryMap): number {

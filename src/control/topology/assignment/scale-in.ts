@@ -3,13 +3,7 @@
  * until it is full, so without this check it could evict keys or run out of memory. The functions are pure.
  */
 import { type SlotTransfer, slotsToMigrate } from './balance.ts';
-import {
-  type Fill,
-  totalBytes,
-  usableBytes,
-  whyTooUneven,
-  whyTooUnevenForIneligible,
-} from '#control/topology/capacity.ts';
+import { type Fill, totalBytes, usableBytes, whyTooUneven } from '#control/topology/capacity.ts';
 import type { AssignedSizes } from './slot-assignment.ts';
 
 type Transfers = ReadonlyMap<string, readonly SlotTransfer[]>;
@@ -37,17 +31,17 @@ export function checkScaleIn(
 ): ScaleInCheck {
   const fills = [...primaries.values()];
   const whyTooFull = (largestBytes: number, grownBytes: number): string =>
-    whyTooUneven(fills, largestBytes + grownBytes) ||
-    (isRunning
-      ? ''
-      : whyTooUnevenForIneligible(fills, mostIneligible(primaries, transfers, sizes, grownBytes)));
+    whyTooUneven(fills, {
+      dataBytes: largestBytes + grownBytes,
+      ineligibleBytes: isRunning ? 0 : mostIneligible(primaries, transfers, sizes, grownBytes),
+    });
   const grownBytes = totalBytes(fills) - sizes.memoryBytes;
   const blocker = whyTooFull(sizes.largestBytes, 0);
   if (blocker !== '') {
     const hasChanged = Math.abs(grownBytes) > sizes.memoryBytes * OUTDATED_SHARE;
     return { blocker, isOutdated: hasChanged || slotsToMigrate(transfers) !== sizes.slotsToGo };
   }
-  // Members of 0.2.0 cache their measurements, and a migration can pause for long. Any shard may get all newer data.
+  // A migration can pause for long, and any shard may get all newer data.
   const fullestBytes = Math.max(sizes.largestBytes, ...fills.map((one) => one.memoryBytes));
   const isOutdated =
     !isRunning &&

@@ -70,9 +70,7 @@ export function testHost(isSure: boolean, digesting: Digesting = { step: () => t
     *measureIndexes() {
       return { bytes: 0, isComplete: true };
     },
-    isFullCache: false,
-    hasEvictionPolicy: false,
-    evictedKeys: 0,
+    canEvict: false,
     isConfirmedLeader: () => isSure,
     propose: (payload) => proposed.push(decodeMigrationEntry(payload)),
     proposePiece: () => 0,

@@ -57,8 +57,6 @@ interface MigratingMember
 const NO_LIBRARIES = new Uint8Array(0);
 /** The format level that slot migration entries require. */
 const LEVEL = 4;
-/** Eviction keeps a cache above this share of its limit. */
-const FULL_SHARE = 0.9;
 
 export class SlotMigration implements MigrationHost {
   readonly shard: string;
@@ -213,8 +211,8 @@ export class SlotMigration implements MigrationHost {
     return search.isBackfilling ? 'behind' : 'current';
   }
 
-  get hasEvictionPolicy(): boolean {
-    return !this.keys.eviction.isOff;
+  get canEvict(): boolean {
+    return this.keys.eviction.hasCandidates;
   }
 
   *measureIndexes({ first, last }: Span): Steps<IndexSize> {
@@ -225,16 +223,6 @@ export class SlotMigration implements MigrationHost {
     const { search } = this.#member.host;
     const isComplete = yield* search.measureSlots({ first, last, shared: 'whole', add });
     return { bytes: Math.ceil(bytes), isComplete };
-  }
-
-  get isFullCache(): boolean {
-    const { eviction, memoryBytes, tier } = this.keys;
-    const fullBytes = this.#member.host.node.memory.dataLimitBytes * FULL_SHARE;
-    return eviction.hasCandidates && (memoryBytes > fullBytes || tier?.isExhausted === true);
-  }
-
-  get evictedKeys(): number {
-    return this.keys.statistics.evicted;
   }
 
   isConfirmedLeader(): boolean {

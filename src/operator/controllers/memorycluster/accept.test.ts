@@ -146,8 +146,8 @@ test('a lower memory limit is accepted if the data fits, and then stays accepted
   expect(refused.status.conditions.find(({ type }) => type === 'Accepted')).toMatchObject({
     reason: 'DataTooLarge',
     message:
-      'limits.memory stays 2Gi, not 1Gi: a shard has 460Mi of data, and a member would have room for 438Mi ' +
-      '(80 % of maxmemory, 547Mi)',
+      'limits.memory stays 2Gi, not 1Gi: a shard needs 460 MiB for data, which exceeds 80% of maxmemory ' +
+      '(547 MiB); add memory',
   });
   expect(plannedChanges(refused)).toEqual([]);
   expect(refused.status.effective?.resources.limits.memory).toBe('2Gi');
@@ -164,7 +164,11 @@ test('a lower memory limit is accepted if the data fits, and then stays accepted
   expect(reasonOf(later.status, 'Accepted')).toBe('Accepted');
 
   const cache = { parameters: { 'maxmemory-policy': 'allkeys-lru' } };
-  expect(reasonOf(plan(asked(460, cache), NOW).status, 'Accepted')).toBe('Accepted');
+  expect(reasonOf(plan(asked(460, cache), NOW).status, 'Accepted')).toBe('DataTooLarge');
+  const settings = base.settings && { ...base.settings, ...cache };
+  expect(reasonOf(plan({ ...asked(460, cache), settings }, NOW).status, 'Accepted')).toBe(
+    'Accepted',
+  );
   const members = new Map(
     [...base.members].map(([name, observedMember]) => [name, { ...observedMember, status: null }]),
   );

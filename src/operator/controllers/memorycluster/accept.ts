@@ -19,7 +19,6 @@ import {
   whyCapturesDoNotFit,
 } from '#control/capture/decide.ts';
 import { splitNames } from '#control/resources/certificate-names.ts';
-import { describeDeferredEviction, withoutWiderEviction } from '#control/safety/eviction-policy.ts';
 import {
   capacityBytesOf,
   dataResources,
@@ -27,7 +26,7 @@ import {
   logResources,
 } from '#control/resources/memory.ts';
 import type { ContainerResources } from '#control/resources/memory.ts';
-import { whyTooSmall, whyTooSmallForIneligible } from '#control/topology/capacity.ts';
+import { whyTooSmall } from '#control/topology/capacity.ts';
 import type { Member } from '#control/topology/members.ts';
 import { decideClusterMode } from '#control/topology/shard-count.ts';
 import type { ShardsDecision } from '#control/topology/shard-count.ts';
@@ -46,7 +45,6 @@ import { decideShards } from './resharding/shard-count.ts';
 import { containerOf } from './pod-template.ts';
 import { keptEngineVersion } from './rollout/engine-version.ts';
 import { decideImage, type ImageDecision } from './rollout/image.ts';
-import { describePendingMemory, type WantedMemory } from './rollout/pending-memory.ts';
 import { zoneSpreadOf } from './scheduling/live-spread.ts';
 import { plaintextRefusals } from './security/source-protection.ts';
 import { adoptionProblem } from './storage/adoption.ts';
@@ -141,12 +139,9 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
     ...patch,
   });
   const { captures, errors } = evaluateCaptures(observed, { ...spec, ...patch }, resources.data);
-  const limitBytes = bytesOf(resources.data.limits.memory);
-  const wanted = { shards: decision.shards, numShards: spec.numShards, limitBytes };
   refusals.push(
     ...tooSmall,
     ...errors.map((message) => ({ reason: 'CaptureRefused', message }) as const),
-    ...evaluateEviction(observed, { ...spec, ...patch }, wanted, patch),
   );
   return {
     spec: { ...spec, ...patch },
@@ -201,19 +196,6 @@ function evaluateParameters(
   const { parameters, errors } = decideParameters(observed, spec.parameters);
   patch.parameters = parameters;
   return errors.map((message) => ({ reason: 'ParameterInvalid', message }));
-}
-
-function evaluateEviction(
-  observed: Observed,
-  spec: MemoryClusterSpec,
-  wanted: WantedMemory,
-  patch: Patch,
-): readonly Refusal[] {
-  const kept = withoutWiderEviction(spec.parameters, (observed.settings ?? spec).parameters);
-  const pending = kept === null ? '' : describePendingMemory(observed, spec, wanted);
-  if (kept === null || pending === '') return [];
-  patch.parameters = kept;
-  return [{ reason: 'EvictionRefused', message: describeDeferredEviction(pending) }];
 }
 
 function bytesOf(quantity: string): number {
@@ -381,7 +363,9 @@ function whyMemoryCannotChange(
     is,
   );
   if (ofCaptures !== '') return `${stays}: ${ofCaptures}`;
-  if (evictsAllKeys(spec.parameters) && !narrowsUnit(observed, is)) return '';
+  // A new policy would wait for the restarts, so it must apply before they are accepted.
+  const isCache = [spec, observed.settings ?? spec].every((one) => evictsAllKeys(one.parameters));
+  if (isCache && !narrowsUnit(observed, is)) return '';
   const unmeasured = [...observed.records.keys()].filter((shard) => {
     const own = sets.filter(
       ({ metadata: { labels = {} } }) =>
@@ -399,7 +383,7 @@ function whyMemoryCannotChange(
   if (unmeasured.length > 0)
     return `${stays}: the data size of shard ${truncatedList(unmeasured)} is currently unknown`;
   if (is >= was || !anyMemberExceeds(observed, sets, limits.memory)) return '';
-  const why = (capacityBytes > 0 ? whyTooSmallForIneligible : whyTooSmall)(statuses, is);
+  const why = whyTooSmall(statuses, is, capacityBytes > 0);
   return why === '' ? '' : `${stays}: ${why}`;
 }
 

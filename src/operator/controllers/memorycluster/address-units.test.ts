@@ -85,7 +85,8 @@ test('a cache may shrink to a narrower address unit only if its data fits', () =
   const accepted = (memory: string, usedGib: number): string => {
     const full = changed(base, 'shop-0001-001', { memoryBytes: usedGib * GIB });
     const asked = withMember(asking(base, sized(memory, '200Gi', cache)), full);
-    return reasonOf(plan(asked, NOW).status, 'Accepted');
+    const settings = base.settings && { ...base.settings, ...cache };
+    return reasonOf(plan({ ...asked, settings }, NOW).status, 'Accepted');
   };
   expect(accepted('70Gi', 53)).toBe('Accepted');
   expect(accepted('50Gi', 35)).toBe('DataTooLarge');

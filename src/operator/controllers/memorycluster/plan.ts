@@ -29,6 +29,7 @@ import { objectActions } from './objects.ts';
 import type { Observed } from './observed.ts';
 import { planAutoscaling } from './resharding/autoscaling.ts';
 import { migrationActions } from './resharding/migration.ts';
+import { withDeferredEviction } from './rollout/deferred-eviction.ts';
 import type { UpgradeState } from './rollout/fleet.ts';
 import { planOperations } from './rollout/requested-operations.ts';
 import { planRollout, roleActions } from './rollout/rollout.ts';
@@ -72,7 +73,8 @@ const INACTIVE_MS = 30_000;
 
 /** @param now RFC 3339 */
 export function plan(observed: Observed, now: string): Plan {
-  const view = viewCluster(observed, now);
+  const viewed = viewCluster(observed, now);
+  const view = viewed && withDeferredEviction(viewed);
   const deletion = planDeletion(observed, view, now);
   const { finalizers, heldBy } = deletion;
   if (view === null) {

@@ -10,7 +10,7 @@ describe('a promotion', () => {
     ['allkeys-lru', 48.25, 0, ''],
     ['allkeys-lru', 32.5, 16, 'would evict keys'],
     ['volatile-ttl', 49, 0, 'would evict keys'],
-    ['noeviction', 41, 16, 'would refuse writes'],
+    ['noeviction', 41, 16, '16 MiB for change captures'],
     ['noeviction', 49, 0, ''],
   ])(
     'with %s, %d of 48 MiB used and %d reserved, has the refusal "%s"',
@@ -39,7 +39,7 @@ describe('a promotion', () => {
       const cluster = new FollowingCluster(1);
       const warnings = () =>
         cluster.settle().status.follow?.findings?.map(({ message }) => message);
-      const expected = [expect.stringContaining('shard 0001 would evict keys')];
+      const expected = [expect.stringMatching(/shard 0001 needs 64 MiB .* would evict keys/)];
       cluster.spec = { parameters: { 'maxmemory-policy': 'allkeys-lru' } };
       cluster.fill = { memoryBytes: 2 ** 26, maxmemoryBytes: 2 ** 25 };
       expect(warnings()).toEqual(expected);

@@ -149,7 +149,7 @@ test('a scale-in that the data does not fit is rejected before any migration, wi
   expect(condition(status, 'Accepted')).toMatchObject({
     reason: 'DataTooLarge',
     message:
-      'numShards stays 2: the data takes 1200Mi, and 1 shards have room for 800Mi (80 % of maxmemory, 1000Mi each)',
+      'numShards stays 2: with numShards 1, each shard needs 1200 MiB for data, which exceeds 80% of maxmemory (1000 MiB); add memory, or delete data',
   });
   expect(actions.some(({ type }) => type === 'put-moves')).toBe(false);
 });

@@ -12,6 +12,7 @@ import { isResharding } from '#operator/controllers/memorycluster/resharding/mig
 import { isReshaping } from '#control/topology/shard.ts';
 import { compareVersions } from '#control/topology/versions.ts';
 import { isOpen } from '#control/topology/windows.ts';
+import { narrowerParameters } from './deferred-eviction.ts';
 import { areHealthy } from './exclusion.ts';
 import type { UpgradeState } from './fleet.ts';
 import { hasChangesAhead } from './maintenance.ts';
@@ -42,7 +43,8 @@ export function planUpgrade(view: ClusterView, rollout: RolloutPlan, now: string
   const command = newCommands(view.observed).find(({ name }) => name === 'apply-now');
   const follows = image !== '' && image !== intent.image && spec.image === '' && !isOlder;
   if (command !== undefined) {
-    const letsThrough = spec.maintenanceWindow !== '' && hasChangesAhead(view);
+    const letsThrough =
+      (spec.maintenanceWindow !== '' && hasChangesAhead(view)) || narrowerParameters(view) !== null;
     // An upgrade cannot be reverted. If upgrades are disabled, releasing a spec change must not start one.
     const upgrades = follows && (spec.autoMinorVersionUpgrade || !letsThrough);
     const result = upgrades || letsThrough ? 'Done' : 'NothingToApply';

@@ -143,7 +143,7 @@ test('a lower memory limit must hold the data that cannot spill, and not all dat
   expect(lowered(430 * MIB).reason).toBe('Accepted');
   expect(lowered(440 * MIB)).toMatchObject({
     reason: 'DataTooLarge',
-    message: expect.stringContaining('up to 440Mi of data that cannot spill'),
+    message: expect.stringContaining('up to 440 MiB of memory for data that cannot spill'),
   });
 });
 

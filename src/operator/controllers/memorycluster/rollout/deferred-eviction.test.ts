@@ -1,8 +1,9 @@
-/** Tests the rule that a changed eviction policy evicts no key for which the specified memory has room. */
+/** Tests the rule that a changed eviction policy waits for pending restarts and slot migrations. */
 import { expect, test } from 'vitest';
 import { plan } from '#operator/controllers/memorycluster/plan.ts';
 import {
   changed,
+  NOW,
   reasonOf,
   withMember,
 } from '#operator/controllers/memorycluster/testing/observations.ts';
@@ -30,34 +31,55 @@ function storedParameters({ observed, now }: SimulatedCluster): object | undefin
     .parameters;
 }
 
-test('a full cluster gets an eviction policy after all data members have the added memory', () => {
-  const cluster = filled(37).write({ ...LARGER, ...EVICTS });
+function annotated<T extends SimulatedCluster | Cluster>(cluster: T, token: string): T {
+  const { object } = cluster.observed;
+  const metadata = { ...object.metadata, annotations: { 'holdfast.dev/apply-now': token } };
+  cluster.observed = { ...cluster.observed, object: { ...object, metadata } };
+  return cluster;
+}
+
+test.each([1, 37])('with %i MiB of data, the policy applies after the last restart', (dataMib) => {
+  const cluster = filled(dataMib).write({ ...LARGER, ...EVICTS });
   expect(storedParameters(cluster)).toEqual({ timeout: '30' });
-  const status = cluster.settle();
+  const { status } = plan(cluster.observed, cluster.now);
   expect(reasonOf(status, 'Accepted')).toBe('EvictionRefused');
   expect(status.conditions).not.toContainEqual(expect.objectContaining({ type: 'Stalled' }));
+  expect(reasonOf(cluster.settle(), 'Accepted')).toBe('Accepted');
   expect(cluster.disruptions).toContainEqual(expect.stringMatching(`^restart.*${PRIMARY}`));
-  for (const name of [PRIMARY, REPLICA]) {
-    expect(storedParameters(cluster)).toEqual({ timeout: '30' });
-    cluster.setStatus(name, { maxmemoryBytes: 192 * MIB });
-  }
   expect(storedParameters(cluster)).toEqual(EVICTS.parameters);
 });
 
-test('the policy waits for a member that has the old limit and does not respond', () => {
-  const cluster = filled(1).setPod(REPLICA, { resources: { requests: {}, ...SMALL.resources } });
-  const { observed } = cluster.write({ ...LARGER, ...EVICTS });
-  cluster.observed = withMember(observed, { ...changed(observed, REPLICA, {}), status: null });
-  expect(storedParameters(cluster)).toEqual({ timeout: '30' });
+test('the policy applies at once if no restart is pending', () => {
+  expect(storedParameters(filled(37).write({ ...SMALL, ...EVICTS }))).toEqual(EVICTS.parameters);
 });
 
-test.each([
-  ['no memory is added', 37, SMALL],
-  ['the shard has room', 1, LARGER],
-])('the policy applies at once if %s', (_, dataMib, memory) => {
-  expect(storedParameters(filled(dataMib).write({ ...memory, ...EVICTS }))).toEqual(
-    EVICTS.parameters,
+test('less memory for a full shard is accepted only after its new policy has applied', () => {
+  const fill = { memoryBytes: 150 * MIB, maxmemoryBytes: 192 * MIB };
+  const cluster = new SimulatedCluster(LARGER).setStatus(REPLICA, fill).setStatus(PRIMARY, fill);
+  cluster.write({ ...SMALL, ...EVICTS });
+  expect(plan(cluster.observed, cluster.now).status.effective?.resources).toMatchObject(
+    LARGER.resources,
   );
+  expect(storedParameters(cluster)).toEqual(EVICTS.parameters);
+});
+
+test('the apply-now that starts the restarts keeps the policy, and the next one applies it', () => {
+  const window = { maintenanceWindow: 'wed:03:00-wed:04:00' };
+  const cluster = filled(1).write({ ...LARGER, ...EVICTS, ...window });
+  expect(cluster.settle().pendingUpdates?.waitingFor).toBe('MaintenanceWindow');
+  expect(storedParameters(annotated(cluster, '1'))).toEqual({ timeout: '30' });
+  cluster.observed = { ...cluster.observed, previous: plan(cluster.observed, cluster.now).status };
+  expect(storedParameters(cluster)).toEqual({ timeout: '30' });
+  expect(storedParameters(annotated(cluster, '2'))).toEqual(EVICTS.parameters);
+  expect(plan(cluster.observed, cluster.now).status.commands.at(-1)?.result).toBe('Done');
+});
+
+test('an apply-now in the same write as the spec change keeps the policy', () => {
+  const cluster = annotated(filled(1).write({ ...LARGER, ...EVICTS }), '1');
+  const { object } = cluster.observed;
+  const metadata = { ...object.metadata, generation: 2 };
+  cluster.observed = { ...cluster.observed, object: { ...object, metadata } };
+  expect(storedParameters(cluster)).toEqual({ timeout: '30' });
 });
 
 /** Reconciles a change of the shards and the policy, and returns the slot counts at which the policy is stored. */
@@ -103,22 +125,16 @@ test.each([0.1, 0.79, 1])('the policy waits for a blocked scale-out at a fill of
   expect(cluster.observed.settings?.parameters).toEqual({ timeout: '30' });
 });
 
-test.each([0.5, 0.81, 0.94, 0.96, 1])(
-  'the policy applies during a migration only if every shard is full: usage %d',
-  (usage) => {
-    const cluster = new Cluster(1, { moves: IDLE, maxmemoryBytes: 2 ** 30, memoryBytes: 2 ** 30 });
-    cluster.settle();
-    cluster.desiredShards(2, EVICTS);
-    while (!cluster.sizes()['0002']) cluster.reconcile();
-    const { observed } = cluster;
-    cluster.observed = withMember(
-      observed,
-      changed(observed, 'shop-0002-001', { memoryBytes: usage * 2 ** 30 }),
-    );
-    cluster.reconcile();
-    expect(cluster.sizes()['0002']).toBeLessThan(8192);
-    expect(cluster.observed.settings?.parameters).toEqual(
-      usage > 0.95 ? EVICTS.parameters : { timeout: '30' },
-    );
-  },
-);
+test('a migration between full shards defers the policy until apply-now', () => {
+  const cluster = new Cluster(1, { moves: IDLE, maxmemoryBytes: 2 ** 30, memoryBytes: 2 ** 30 });
+  cluster.settle();
+  cluster.desiredShards(2, EVICTS);
+  while (!cluster.sizes()['0002']) cluster.reconcile();
+  const full = changed(cluster.observed, 'shop-0002-001', { memoryBytes: 2 ** 30 });
+  cluster.observed = withMember(cluster.observed, full);
+  const { actions } = plan(cluster.observed, NOW);
+  expect(actions.map(({ type }) => type)).not.toContain('store-settings');
+  annotated(cluster, '1').reconcile();
+  expect(cluster.sizes()['0002']).toBeLessThan(8192);
+  expect(cluster.observed.settings?.parameters).toEqual(EVICTS.parameters);
+});
