@@ -199,7 +199,7 @@ test('a deleted watched namespace does not wait for the finalizers of the operat
       numShards: 1,
       suspend: true,
       backups: VOLUME,
-      finalSnapshotName: 'end',
+      storage: { reclaimPolicy: 'Delete' },
     }),
     {
       apiVersion: API,
