@@ -69,3 +69,31 @@ test('the scan of one large element completes although memory is short', () => {
   pass(shard, 1000);
   expect(primary.disk.snapshots.files.map((file) => file.index)).toEqual([Number(index) + 1]);
 });
+
+test.each([
+  ['is finished after 3 s', 3000, 'OK'],
+  [
+    'never finishes',
+    20_000,
+    expect.objectContaining({ line: expect.stringMatching(/^OOM .*disks/) }),
+  ],
+])('a write waits for disk space during a snapshot that %s', (_, durationMs, reply) => {
+  const shard = new SimShard({ seed: 233, kinds: ['data', 'log', 'log'] });
+  const primary = shard.ready();
+  const [writer, other] = [shard.connect(primary), shard.connect(primary)];
+  ask(shard, writer, 'SET', 'k', 'old');
+  primary.disk.snapshots.publishMs = [durationMs, durationMs + 1];
+  shard.ask(primary, (member) => member.checkpoint());
+  pass(shard, 100);
+  for (const { disk } of shard.members) disk.freeBytes = 1000;
+  pass(shard, 100);
+  writer.command('SET', 'k', 'new');
+  pass(shard, 2500);
+  expect(writer.replies).toEqual(['OK']);
+  expect(ask(shard, other, 'GET', 'k')).toBe('old');
+  expect(ask(shard, other, 'DEL', 'k')).toBe(1);
+  pass(shard, Math.min(durationMs, 15_000) - 2000);
+  for (const { disk } of shard.members) disk.freeBytes = disk.totalBytes;
+  pass(shard, 200);
+  expect(writer.replies).toEqual(['OK', reply]);
+});

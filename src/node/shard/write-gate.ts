@@ -24,6 +24,10 @@ import type { MemberOptions, ServingState } from './options.ts';
 import type { Batches } from './replication/batches.ts';
 import { LossBound } from './replication/loss-bound.ts';
 import { PARK } from './slots/routes.ts';
+import type { Snapshots } from './snapshots/snapshots.ts';
+
+/** Writes wait at most this long for a snapshot to free disk space. The log that it replaces can stay for 10 s more. */
+const MAX_DISK_WAIT_MS = 15_000;
 
 export interface GateMember {
   readonly state: ServingState;
@@ -32,7 +36,8 @@ export interface GateMember {
   readonly keyspace: Keyspace;
   readonly batches: Batches;
   readonly tiering: { readonly delaysWrites: boolean } | null;
-  readonly snapshots: { readonly isBacklogged: boolean };
+  readonly snapshots: Pick<Snapshots, 'isBacklogged' | 'lastMadeMs' | 'madeCount' | 'making'>;
+  readonly checkpointIsDue: boolean;
   readonly raft: { majorityFreeBytes(): number };
   readonly slotMigration: { readonly migrations: Migrations };
 }
@@ -105,6 +110,9 @@ export class WriteGate implements WriteRules {
   readonly #host: GateHost;
   readonly #migrations: Migrations;
   readonly #diskReserveBytes: number;
+  #diskFullSinceMs = Infinity;
+  /** The disks are full, and a snapshot is about to shorten the log. */
+  #awaitsDiskSpace = false;
 
   constructor(member: GateMember, host: GateHost, { durability, limits }: MemberOptions) {
     this.#member = member;
@@ -140,12 +148,13 @@ export class WriteGate implements WriteRules {
 
   /**
    * Commands that need memory must wait until flushed keys are freed, which can take until the end of a snapshot. They
-   * also wait while a slot import that does not fit is dropped, if its keys would make them fail.
+   * also wait while a slot import that does not fit is dropped, if its keys would make them fail, and while a snapshot
+   * frees disk space.
    */
   get delaysGrowth(): boolean {
     const { keyspace, state } = this.#member;
     if (state !== 'primary') return false;
-    if (keyspace.awaitsDroppedKeys) return true;
+    if (this.#awaitsDiskSpace || keyspace.awaitsDroppedKeys) return true;
     if (!this.#migrations.holdsExcess || keyspace.eviction.hasCandidates) return false;
     const isOver = keyspace.memoryBytes > this.#host.node.memory.dataLimitBytes;
     return isOver || keyspace.tier?.isExhausted === true;
@@ -194,6 +203,16 @@ export class WriteGate implements WriteRules {
     const othersShort = this.#member.raft.majorityFreeBytes() < this.#diskReserveBytes;
     this.diskFull = short || othersShort;
     this.othersHaveSpace = short && !othersShort;
+    const { turnMs } = this.#host;
+    this.#diskFullSinceMs = this.diskFull ? Math.min(this.#diskFullSinceMs, turnMs) : Infinity;
+    this.#awaitsDiskSpace =
+      this.diskFull && turnMs - this.#diskFullSinceMs < MAX_DISK_WAIT_MS && this.#isCompactingLog;
+  }
+
+  get #isCompactingLog(): boolean {
+    const { checkpointIsDue, snapshots } = this.#member;
+    if (checkpointIsDue || snapshots.making) return true;
+    return snapshots.madeCount > 0 && this.#host.turnMs - snapshots.lastMadeMs < MAX_DISK_WAIT_MS;
   }
 
   #has(blocker: Blocker, nowMs: number): boolean {
