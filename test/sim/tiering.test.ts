@@ -88,6 +88,18 @@ test('small changes to cold values lead to a snapshot early, and reads do not', 
   expect(confirmedIndex()).toBeGreaterThan(0);
 });
 
+test('the cooldown after a snapshot does not delay one that the loads of cold values make due', () => {
+  const limits = { snapshotLogBytes: 1 << 20, snapshotRestPercent: 100_000 };
+  const { shard, primary, client } = coldShard({ seed: 7, limits });
+  primary.disk.snapshots.publishMs = [100, 101];
+  for (let round = 1; round <= 3; round++) {
+    // These loads count as 1.2 MiB of log.
+    for (let i = 0; i < 300; i++) ask(shard, client, 'APPEND', `k${i}`, 'x');
+    pass(shard, 2000);
+    expect(primary.member?.snapshots.madeCount).toBe(round);
+  }
+});
+
 test.each(['command', 'pipeline', 'transaction'])(
   `each data member counts the size of the cold values that a %s changes (seed ${SEED})`,
   (form) => {

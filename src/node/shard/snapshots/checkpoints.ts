@@ -387,9 +387,10 @@ export class Checkpoints {
 
   /**
    * Whether to delay the next checkpoint. Heavy writes to a small keyspace would otherwise cause back-to-back
-   * snapshots.
+   * snapshots. Loads get no such delay, because a few kilobytes of log can repeat them for any length of time.
    */
   get #rests(): boolean {
+    if (this.#loadBytes >= this.#dueBytes) return false;
     const { applier, raft, ports, limits } = this.#parts;
     const restMs = (this.snapshots.lastTookMs * limits.snapshotRestPercent) / 100;
     if (ports.clock.monotonicMs() - this.snapshots.lastMadeMs >= restMs) return false;
