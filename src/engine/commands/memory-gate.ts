@@ -28,7 +28,7 @@ const MOVED_REPLY_SHARE = 2.5 / 4;
 export interface MemoryGateHost {
   readonly keyspace: Pick<
     Keyspace,
-    'effects' | 'heldBytes' | 'hotBytes' | 'memoryBytes' | 'strandedBytes' | 'unusedBytes'
+    'effects' | 'heldBytes' | 'hotBytes' | 'memoryBytes' | 'strandedBytes' | 'tier' | 'unusedBytes'
   > & { readonly captures: { readonly unusedBytes: number } };
   readonly limits: {
     readonly replyBytes: number;
@@ -140,6 +140,21 @@ export class MemoryGate {
       return MEMORY_ERRORS.growth(growthBytes, maxmemoryBytes);
     const fits = moreBytes <= this.remainingGrowthBytes && !this.holdsTooMuch(moreBytes);
     return fits ? null : MEMORY_ERRORS.growth(growthBytes, residentLimitBytes);
+  }
+
+  /**
+   * Returns the error for a value that later commands fill up to `bytes`; null if it fits. Other values can spill
+   * between those commands, so only the data that cannot spill competes with it for memory.
+   */
+  declaredSizeError(bytes: number, effectBytes: number): string | null {
+    const { keyspace, limits, settings } = this.#host;
+    const { tier } = keyspace;
+    if (tier === null) return this.writeError(bytes, effectBytes, 0);
+    if (keyspace.memoryBytes + bytes > settings.maxmemoryBytes + limits.overshootBytes)
+      return MEMORY_ERRORS.growth(bytes, settings.maxmemoryBytes);
+    if (tier.statistics.ineligibleBytes + bytes > tier.limitBytes + limits.overshootBytes)
+      return MEMORY_ERRORS.growth(bytes, settings.residentLimitBytes);
+    return this.writeError(0, effectBytes, 0);
   }
 
   /** Returns the error for a write in a transaction whose earlier writes have used up the budget; otherwise null. */

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { fromLatin1 } from '#base/bytes.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
 import { request, TestHost } from '#node/session/testing/host.ts';
+import { MemoryTierFile } from '#storage/keyspace/testing/memory-file.ts';
 
 const bulkOf = (reply: string): string =>
   reply.slice(reply.indexOf('\n', reply.indexOf('$')) + 1, -2);
@@ -123,4 +124,24 @@ test('an addition logs 18 bytes in a series, and a known item logs nothing', () 
   expect(loggedBytes('BF.ADD', 'key', 'x'.repeat(1000))).toBe(19 + 'key'.length);
   expect(loggedBytes('BF.ADD', 'key', 'x'.repeat(1000))).toBe(0);
   expect(loggedBytes('BF.MADD', 'key', ...items(100))).toBe(100 * 18 + 11);
+});
+
+test.each([
+  ['can spill', 10_000, /^\+OK/],
+  ['cannot spill', 100, /^-OOM .* needs \d+ bytes/],
+])('a full tiered member whose values %s answers a large BF.RESERVE', (_, valueBytes, expected) => {
+  const residentBytes = 4 << 20;
+  const host = new TestHost(undefined, undefined, { file: new MemoryTierFile(), residentBytes });
+  Object.assign(host.serving.settings, {
+    maxmemoryBytes: 64 << 20,
+    residentLimitBytes: residentBytes,
+  });
+  host.limits = { ...host.limits, overshootBytes: 256 << 10 };
+  const client = host.connect();
+  for (let i = 0; i < (3 << 20) / (valueBytes + 30); i++)
+    client.send('SET', i, 'x'.repeat(valueBytes));
+  for (let i = 0; i < 100; i++) host.turn();
+  // The filters take 1.9 MiB and 5.7 MiB.
+  expect(client.send('BF.RESERVE', 'small', 0.001, 1_000_000)).toMatch(expected);
+  expect(client.send('BF.RESERVE', 'large', 0.001, 3_000_000)).toMatch(/^-OOM/);
 });

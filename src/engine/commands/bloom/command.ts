@@ -1,6 +1,5 @@
 /** The parts that the Bloom filter commands share: their spec, errors and key lookup. */
 import { defineCommand, KEY, oneKey } from '#engine/commands/define.ts';
-import { writeRefusal } from '#engine/commands/memory-limits.ts';
 import type { ArgumentDoc, CommandContext, CommandSpec } from '#engine/commands/spec.ts';
 import { type Header, isValid } from '#storage/data/bloom/header.ts';
 import { BLOOM_LEVEL, BLOOM_TYPE_NAME } from '#storage/keyspace/record.ts';
@@ -80,7 +79,7 @@ export function readHeader(context: CommandContext): Header | null {
 
 /**
  * Stores the header in the key in argument 1, or returns an error. Pages are allocated later, but the layers from
- * `firstNewLayer` on must fit into the memory that is free now.
+ * `firstNewLayer` on must fit into the memory that is free now or that spills can free.
  */
 export function storeHeader(
   context: CommandContext,
@@ -88,10 +87,10 @@ export function storeHeader(
   firstNewLayer = 0,
 ): string | null {
   if (!isValid(header)) return BLOOM_ERRORS.beyondLimits;
-  const { args, keyspace } = context;
+  const { args, keyspace, node, reply } = context;
   const growthBytes = header.layers.slice(firstNewLayer).reduce((sum, { bytes }) => sum + bytes, 0);
-  const error = writeRefusal(context, growthBytes, args.length(1));
-  if (error === null)
-    keyspace.apiOf(bloomType).setHeader(args.bytes, args.start(1), args.end(1), header);
+  const error = node.memory.declaredSizeError(growthBytes, args.length(1));
+  if (error !== null) reply.exceededLimit = 'budget';
+  else keyspace.apiOf(bloomType).setHeader(args.bytes, args.start(1), args.end(1), header);
   return error;
 }
