@@ -20,3 +20,15 @@ export function writeInteger64(out: ByteWriter, value: bigint): void {
   const bits = BigInt.asUintN(64, value);
   for (let shift = 56n; shift >= 0n; shift -= 8n) out.uint8(Number((bits >> shift) & 0xffn));
 }
+
+/** Writes the first `length` bytes as a plain string. */
+export function writeBytes(out: ByteWriter, bytes: Uint8Array, length = bytes.length): void {
+  writeLength(out, length);
+  out.raw(bytes, 0, length);
+}
+
+/** Writes the stream ID at `at` as two integers. */
+export function writeId(out: ByteWriter, view: DataView, at: number): void {
+  writeInteger64(out, view.getBigUint64(at));
+  writeInteger64(out, view.getBigUint64(at + 8));
+}

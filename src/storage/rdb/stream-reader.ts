@@ -7,7 +7,8 @@
  * pending entry that `XNACK` released has no consumer, so it is assigned to a reserved one.
  */
 import type { ByteRange } from '#base/byte-range.ts';
-import { latin1 } from '#base/bytes.ts';
+import { ByteWriter, latin1 } from '#base/bytes.ts';
+import { viewOf } from '#base/copy.ts';
 import {
   isReleasedOwner,
   MAX_DELIVERY_COUNT,
@@ -18,6 +19,7 @@ import { PartMaker } from '#storage/data/stream/parts.ts';
 import { ensure, TooLargeError } from './damage.ts';
 import { Listpack } from './encodings/listpack.ts';
 import type { RdbInput } from './input.ts';
+import { PendingIndex } from './stream-pending-index.ts';
 import { Piece } from './piece.ts';
 import { RDB_TYPE } from './value-types.ts';
 
@@ -26,11 +28,6 @@ const SAME_FIELDS = 2;
 const ID_BYTES = 16;
 /** The entries-read value that means unknown. Redis writes it as an unsigned integer. */
 const UNKNOWN = -1;
-
-interface Delivery {
-  readonly atMs: number;
-  readonly count: number;
-}
 
 /** Receives a stream part. Returns false if it is a duplicate or if its group or consumer does not exist. */
 export type StreamPartVisitor = (part: ByteRange) => boolean;
@@ -47,6 +44,8 @@ export class StreamReader {
   readonly #maker = new PartMaker();
   readonly #piece = new Piece();
   readonly #name = new Piece();
+  /** The field names of the current node, each after its length. */
+  readonly #names = new ByteWriter();
   readonly #id = new StreamId();
   readonly #lastId = new StreamId();
   readonly #highest = new StreamId();
@@ -94,19 +93,21 @@ export class StreamReader {
     const row = new Listpack(whole);
     const held = this.#integer(row);
     const deleted = this.#integer(row);
-    const names: Uint8Array[] = [];
-    for (let left = this.#integer(row); left > 0n; left--) {
+    const names = this.#names;
+    names.clear();
+    const nameCount = Number(this.#integer(row));
+    for (let left = nameCount; left > 0; left--) {
       this.#next(row);
-      names.push(piece.bytes.slice(piece.start, piece.end));
+      names.block(piece.bytes, piece.start, piece.end);
     }
     ensure(this.#integer(row) === 0n, 'the field names of a stream node have no terminator');
     let entries = 0n;
-    while (row.next(piece)) if (this.#readEntry(row, key, names)) entries++;
+    while (row.next(piece)) if (this.#readEntry(row, key, nameCount)) entries++;
     ensure(entries === held && deleted >= 0n, 'a stream node has the wrong entry count');
   }
 
   /** Reads the rest of an entry whose flags were just read. Returns false if the entry is marked as deleted. */
-  #readEntry(row: Listpack, key: StreamId, names: readonly Uint8Array[]): boolean {
+  #readEntry(row: Listpack, key: StreamId, nameCount: number): boolean {
     const maker = this.#maker;
     const piece = this.#piece;
     const name = this.#name;
@@ -117,12 +118,14 @@ export class StreamReader {
     // The sums wrap around at 64 bits, as in Redis.
     id.view.setBigUint64(0, key.view.getBigUint64(0) + this.#integer(row));
     id.view.setBigUint64(8, key.view.getBigUint64(8) + this.#integer(row));
-    const fields = hasSame ? names.length : Number(this.#integer(row));
+    const fields = hasSame ? nameCount : Number(this.#integer(row));
     ensure(fields > 0, 'a stream entry has no fields');
     maker.beginEntry(id, fields);
-    for (let i = 0; i < fields; i++) {
+    const { bytes } = this.#names;
+    for (let i = 0, at = 0; i < fields; i++) {
       if (hasSame) {
-        name.bytesAt(names[i], 0, names[i].length);
+        name.bytesAt(bytes, at + 4, at + 4 + viewOf(bytes).getUint32(at, true));
+        at = name.end;
         maker.string(name);
       } else {
         this.#next(row);
@@ -158,12 +161,7 @@ export class StreamReader {
         ? this.#entriesRead(id)
         : Number(BigInt.asIntN(64, input.integer64()));
     this.#emit(this.#maker.group(group, id, entriesRead));
-    const pending = new Map<string, Delivery>();
-    for (let left = input.length(); left > 0; left--) {
-      const key = this.#rawId();
-      const atMs = this.#time();
-      pending.set(key, { atMs, count: Math.min(input.length(), MAX_DELIVERY_COUNT) });
-    }
+    const pending = new PendingIndex(input);
     const consumer = new Piece();
     let hasReleasedOwner = false;
     for (let left = input.length(); left > 0; left--) {
@@ -181,25 +179,21 @@ export class StreamReader {
       if (!hasReleasedOwner) this.#emit(this.#maker.consumer(group, consumer));
       this.#readOwned(group, consumer, released, pending);
     }
-    ensure(pending.size === 0, 'a pending stream entry has no consumer');
+    ensure(pending.left === 0, 'a pending stream entry has no consumer');
   }
 
   /** Reads the IDs of the entries that the consumer `name` owns, and removes them from `pending`. */
-  #readOwned(
-    group: ByteRange,
-    name: ByteRange,
-    size: number,
-    pending: Map<string, Delivery>,
-  ): void {
+  #readOwned(group: ByteRange, name: ByteRange, size: number, pending: PendingIndex): void {
+    const input = this.#input;
     for (let left = size; left > 0; left--) {
-      const key = this.#rawId();
-      const delivery = pending.get(key);
-      ensure(
-        delivery !== undefined,
-        'a stream consumer has an entry that is not pending in its group',
-      );
-      pending.delete(key);
-      const { atMs, count } = delivery;
+      const idAt = input.skip(ID_BYTES);
+      const deliveryAt = pending.take(idAt);
+      ensure(deliveryAt !== 0, 'a stream consumer has an entry that is not pending in its group');
+      this.#id.readFrom(input.view, idAt);
+      input.at = deliveryAt;
+      const atMs = this.#time();
+      const count = Math.min(input.length(), MAX_DELIVERY_COUNT);
+      input.at = idAt + ID_BYTES;
       this.#emit(this.#maker.pending(group, name, this.#id, atMs, count));
     }
   }
@@ -210,14 +204,6 @@ export class StreamReader {
     if (this.#firstId === null) return UNKNOWN;
     const order = lastDeliveredId.compare(this.#firstId);
     return order > 0 ? UNKNOWN : order === 0 ? 1 : 0;
-  }
-
-  /** Reads a 16-byte ID into `#id` and returns its bytes as a map key. */
-  #rawId(): string {
-    const input = this.#input;
-    const at = input.skip(ID_BYTES);
-    this.#id.readFrom(input.view, at);
-    return latin1(input.bytes, at, at + ID_BYTES);
   }
 
   #time(): number {

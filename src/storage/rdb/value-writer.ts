@@ -9,7 +9,8 @@ import { hasCodec, MODULE_CODECS, type ModuleName, type ModuleWriter } from './m
 import { writeLength } from './lengths.ts';
 import { endPayload } from './payload.ts';
 import { isPortablePart } from './encodings/portability.ts';
-import { type SeenTimes, StreamWriter } from './stream-writer.ts';
+import type { SeenTimes } from './stream-groups-writer.ts';
+import { StreamWriter } from './stream-writer.ts';
 import { RDB_TYPE, STREAM_TYPES, WRITTEN_RDB_TYPES } from './value-types.ts';
 
 /** Redis and Valkey reject a payload of this version instead of crashing on it (encodings/portability.ts). Holdfast accepts it. */
@@ -70,7 +71,8 @@ export class ValueWriter {
   addPart(part: ByteRange): void {
     const stream = this.#stream;
     invariant(stream !== null, 'only a stream has parts');
-    if (stream.length + part.length > this.#maxBytes) this.overflowed = true;
+    if (Math.max(stream.length + part.length, stream.heapBytes) > this.#maxBytes)
+      this.overflowed = true;
     this.#isPortable &&= isPortablePart(part);
     if (!this.overflowed) stream.add(part);
   }
@@ -82,7 +84,10 @@ export class ValueWriter {
       this.overflowed = this.#module.overflowed === true || this.#out.length > this.#maxBytes;
     }
     if (this.overflowed) return;
-    this.#stream?.finish(this.#out, seenAtMs);
+    if (this.#stream !== null) {
+      this.#stream.finish(this.#out, seenAtMs);
+      this.overflowed = this.#out.length > this.#maxBytes;
+    }
     endPayload(this.#out, this.#isPortable ? undefined : UNPORTABLE_VERSION);
   }
 
