@@ -18,7 +18,7 @@ import { ListpackQuicklist, ZiplistQuicklist } from './lists.ts';
 import type { ModuleName } from './modules/codecs.ts';
 import { Piece } from './piece.ts';
 import { type Row, Strings } from './row.ts';
-import { StreamReader } from './stream-reader.ts';
+import { StreamReader } from './streams/reader.ts';
 import {
   type CollectionName,
   EXPIRING_HASH_TYPES,

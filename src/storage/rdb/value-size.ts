@@ -9,7 +9,7 @@ import { Ziplist } from './encodings/ziplist.ts';
 import type { RdbInput } from './input.ts';
 import { PLAIN_NODE } from './lists.ts';
 import { Piece } from './piece.ts';
-import { consumerTimeBytes, skipProducers } from './stream-reader.ts';
+import { consumerTimeBytes, skipProducers } from './streams/reader.ts';
 import { RDB_TYPE } from './value-types.ts';
 
 /** The count in the header of a node that has at least this many elements. */

@@ -9,8 +9,8 @@ import { hasCodec, MODULE_CODECS, type ModuleName, type ModuleWriter } from './m
 import { writeLength } from './lengths.ts';
 import { endPayload } from './payload.ts';
 import { isPortablePart } from './encodings/portability.ts';
-import type { SeenTimes } from './stream-groups-writer.ts';
-import { StreamWriter } from './stream-writer.ts';
+import type { SeenTimes } from './streams/groups-writer.ts';
+import { StreamWriter } from './streams/writer.ts';
 import { RDB_TYPE, STREAM_TYPES, WRITTEN_RDB_TYPES } from './value-types.ts';
 
 /** Redis and Valkey reject a payload of this version instead of crashing on it (encodings/portability.ts). Holdfast accepts it. */

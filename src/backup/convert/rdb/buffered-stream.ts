@@ -7,7 +7,7 @@ import { ByteWriter, compareBytes } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { PART } from '#storage/data/stream/parts.ts';
 import { isPortablePart } from '#storage/rdb/encodings/portability.ts';
-import { StreamWriter } from '#storage/rdb/stream-writer.ts';
+import { StreamWriter } from '#storage/rdb/streams/writer.ts';
 
 const ID_BYTES = 16;
 

@@ -18,7 +18,7 @@ import { DamagedError, ensure } from '#storage/rdb/damage.ts';
 import type { RdbInput } from '#storage/rdb/input.ts';
 import { MODULE_CODECS, type ModuleName } from '#storage/rdb/modules/codecs.ts';
 import { isUnpacked, skipElement } from '#storage/rdb/loose.ts';
-import { StreamReader } from '#storage/rdb/stream-reader.ts';
+import { StreamReader } from '#storage/rdb/streams/reader.ts';
 import { CollectionReader } from '#storage/rdb/value-reader.ts';
 import { ValueSizes } from '#storage/rdb/value-size.ts';
 import { EXPIRING_HASH_TYPES, RDB_TYPE, STREAM_TYPES } from '#storage/rdb/value-types.ts';

@@ -127,21 +127,24 @@ test('an addition logs 18 bytes in a series, and a known item logs nothing', () 
 });
 
 test.each([
-  ['can spill', 10_000, /^\+OK/],
-  ['cannot spill', 100, /^-OOM .* needs \d+ bytes/],
-])('a full tiered member whose values %s answers a large BF.RESERVE', (_, valueBytes, expected) => {
-  const residentBytes = 4 << 20;
-  const host = new TestHost(undefined, undefined, { file: new MemoryTierFile(), residentBytes });
-  Object.assign(host.serving.settings, {
-    maxmemoryBytes: 64 << 20,
-    residentLimitBytes: residentBytes,
-  });
-  host.limits = { ...host.limits, overshootBytes: 256 << 10 };
-  const client = host.connect();
-  for (let i = 0; i < (3 << 20) / (valueBytes + 30); i++)
-    client.send('SET', i, 'x'.repeat(valueBytes));
-  for (let i = 0; i < 100; i++) host.turn();
-  // The filters take 1.9 MiB and 5.7 MiB.
-  expect(client.send('BF.RESERVE', 'small', 0.001, 1_000_000)).toMatch(expected);
-  expect(client.send('BF.RESERVE', 'large', 0.001, 3_000_000)).toMatch(/^-OOM/);
-});
+  ['can all spill', 0, /^\+OK/],
+  ['can partly spill', 12_000, /^-OOM .* needs \d+ bytes/],
+])(
+  'a full tiered member whose values %s answers a large BF.RESERVE',
+  (_, smallValues, expected) => {
+    const residentBytes = 4 << 20;
+    const host = new TestHost(undefined, undefined, { file: new MemoryTierFile(), residentBytes });
+    Object.assign(host.serving.settings, {
+      maxmemoryBytes: 64 << 20,
+      residentLimitBytes: residentBytes,
+    });
+    host.limits = { ...host.limits, overshootBytes: 256 << 10 };
+    const client = host.connect();
+    for (let i = 0; i < smallValues; i++) client.send('SET', `{a}${i}`, 'x'.repeat(100));
+    for (let i = 0; i < 600; i++) client.send('SET', i, 'x'.repeat(10_000));
+    for (let i = 0; i < 100; i++) host.turn();
+    // The filters take 1.9 MiB and 5.7 MiB.
+    expect(client.send('BF.RESERVE', 'small', 0.001, 1_000_000)).toMatch(expected);
+    expect(client.send('BF.RESERVE', 'large', 0.001, 3_000_000)).toMatch(/^-OOM/);
+  },
+);

@@ -8,7 +8,7 @@ import { invariant } from '#base/invariant.ts';
 import { LebReader } from '#base/leb.ts';
 import { reportedDeliveryCount } from '#storage/data/stream/delivery.ts';
 import { ID_BYTES, PART } from '#storage/data/stream/parts.ts';
-import { writeBytes, writeId, writeInteger64, writeLength } from './lengths.ts';
+import { writeBytes, writeId, writeInteger64, writeLength } from '#storage/rdb/lengths.ts';
 
 /** Returns when a consumer was last seen, in milliseconds since the epoch. It is used for parts without that time. */
 export type SeenTimes = (group: Uint8Array, consumer: Uint8Array) => number;

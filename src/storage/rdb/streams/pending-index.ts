@@ -1,7 +1,7 @@
 /** Finds the pending entries of a consumer group in RDB input by their IDs, without an object for each. */
 import { compareBytes } from '#base/bytes.ts';
 import { ID_BYTES } from '#storage/data/stream/parts.ts';
-import type { RdbInput } from './input.ts';
+import type { RdbInput } from '#storage/rdb/input.ts';
 
 export class PendingIndex {
   /** The number of entries that no consumer has taken. */

@@ -8,9 +8,9 @@ import { viewOf } from '#base/copy.ts';
 import { LebReader } from '#base/leb.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { ID_BYTES, PART } from '#storage/data/stream/parts.ts';
-import { ListpackWriter } from './encodings/listpack-writer.ts';
-import { writeBytes, writeId, writeInteger64, writeLength } from './lengths.ts';
-import { GroupsWriter, type SeenTimes } from './stream-groups-writer.ts';
+import { ListpackWriter } from '#storage/rdb/encodings/listpack-writer.ts';
+import { writeBytes, writeId, writeInteger64, writeLength } from '#storage/rdb/lengths.ts';
+import { GroupsWriter, type SeenTimes } from './groups-writer.ts';
 
 const SAME_FIELDS = 2;
 /** The number of elements in an entry besides its fields and values: the flags and the two halves of the ID. */

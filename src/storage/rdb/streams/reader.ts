@@ -16,12 +16,12 @@ import {
 } from '#storage/data/stream/delivery.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { PartMaker } from '#storage/data/stream/parts.ts';
-import { ensure, TooLargeError } from './damage.ts';
-import { Listpack } from './encodings/listpack.ts';
-import type { RdbInput } from './input.ts';
-import { PendingIndex } from './stream-pending-index.ts';
-import { Piece } from './piece.ts';
-import { RDB_TYPE } from './value-types.ts';
+import { ensure, TooLargeError } from '#storage/rdb/damage.ts';
+import { Listpack } from '#storage/rdb/encodings/listpack.ts';
+import type { RdbInput } from '#storage/rdb/input.ts';
+import { PendingIndex } from './pending-index.ts';
+import { Piece } from '#storage/rdb/piece.ts';
+import { RDB_TYPE } from '#storage/rdb/value-types.ts';
 
 const DELETED = 1;
 const SAME_FIELDS = 2;

@@ -9,11 +9,11 @@ import { Prng } from '#base/prng.ts';
 import { SEED } from '#base/testing/seeds.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { PART, PartMaker } from '#storage/data/stream/parts.ts';
-import { RdbInput } from './input.ts';
-import { StreamReader, type StreamPartVisitor } from './stream-reader.ts';
-import { StreamWriter } from './stream-writer.ts';
-import { WRITTEN_RDB_TYPES } from './value-types.ts';
-import { ValueWriter } from './value-writer.ts';
+import { RdbInput } from '#storage/rdb/input.ts';
+import { StreamReader, type StreamPartVisitor } from './reader.ts';
+import { StreamWriter } from './writer.ts';
+import { WRITTEN_RDB_TYPES } from '#storage/rdb/value-types.ts';
+import { ValueWriter } from '#storage/rdb/value-writer.ts';
 
 const COUNT = 100_000;
 setFlagsFromString('--expose-gc');
