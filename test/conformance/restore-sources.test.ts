@@ -215,7 +215,7 @@ test('the check refuses a source that the new cluster cannot hold', async () => 
   await expect(check('valkey.rdb')).rejects.toThrow(/library lib .*engineVersion: "7.3"/);
   await expect(check('huge-library.rdb')).rejects.toThrow(/16 MiB.*FUNCTION DELETE/);
   await expect(check('database.rdb')).rejects.toThrow('clusterMode: false');
-  await expect(check('48-mib.rdb', { maxmemoryBytes: 1 << 20 })).rejects.toThrow('more memory');
+  await expect(check('48-mib.rdb', { maxmemoryBytes: 1 << 20 })).rejects.toThrow('add memory');
   await check('valkey.rdb', { engineVersion: '7.3' });
   await check('database.rdb', { clusterMode: false });
 });

@@ -5,9 +5,10 @@
  * The budget (`#protocol/config/budget.ts`) guarantees each of them a minimum. Beyond that, they borrow a share of the
  * `maxmemory` that keys are not using.
  */
-import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { MEMORY_ERRORS } from '#protocol/resp/memory-errors.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
-import { maxHeldBytes } from '#storage/keyspace/memory/memory-use.ts';
+import { maxHeldBytes, MIN_LIMIT_BYTES } from '#storage/keyspace/memory/memory-use.ts';
 
 const MAX_BUFFER_BYTES = 1 << 30;
 /** Admission's check of `maxmemory` is enough for a command that adds less than this. */
@@ -24,11 +25,20 @@ const REPLY_SHARE = 3 / 4;
 const LUA_REPLY_SHARE = 1 / 2;
 /** A moved element is also stored and logged, so it exists four times. Other replies count 2.5 times. */
 const MOVED_REPLY_SHARE = 2.5 / 4;
+const MAXMEMORY = "'maxmemory'";
+const RESIDENT_LIMIT = 'the resident limit';
 
 export interface MemoryGateHost {
   readonly keyspace: Pick<
     Keyspace,
-    'effects' | 'heldBytes' | 'hotBytes' | 'memoryBytes' | 'strandedBytes' | 'tier' | 'unusedBytes'
+    | 'effects'
+    | 'exhaustedLimit'
+    | 'heldBytes'
+    | 'hotBytes'
+    | 'memoryBytes'
+    | 'strandedBytes'
+    | 'tier'
+    | 'unusedBytes'
   > & { readonly captures: { readonly unusedBytes: number } };
   readonly limits: {
     readonly replyBytes: number;
@@ -53,6 +63,18 @@ export class MemoryGate {
     const heldBytes =
       clientMemory.borrowedBytes + keyspace.strandedBytes + keyspace.captures.unusedBytes;
     return (settings.maxmemoryBytes || Infinity) - heldBytes;
+  }
+
+  /** The error for a write that the keyspace has no room for. It names the limit that is reached. */
+  get shortageError(): string {
+    const { clientMemory, keyspace, settings } = this.#host;
+    const { captures, exhaustedLimit, memoryBytes, strandedBytes } = keyspace;
+    const usedBytes = Math.max(memoryBytes, MIN_LIMIT_BYTES);
+    if (usedBytes > (settings.maxmemoryBytes || Infinity)) return ERRORS.outOfMemory;
+    if (usedBytes <= this.dataLimitBytes) return MEMORY_ERRORS[exhaustedLimit ?? 'deletedData'];
+    const mostBytes = Math.max(clientMemory.borrowedBytes, strandedBytes, captures.unusedBytes);
+    if (mostBytes === captures.unusedBytes) return MEMORY_ERRORS.captureReserve;
+    return mostBytes === strandedBytes ? MEMORY_ERRORS.fragmentation : MEMORY_ERRORS.clientMemory;
   }
 
   /** The limit on the keys and values in memory; 0 for none. */
@@ -137,9 +159,10 @@ export class MemoryGate {
     const { maxmemoryBytes, residentLimitBytes } = settings;
     if (growthBytes < SMALL_BYTES || maxmemoryBytes === 0) return null;
     if (keyspace.memoryBytes + moreBytes > maxmemoryBytes + limits.overshootBytes)
-      return MEMORY_ERRORS.growth(growthBytes, maxmemoryBytes);
+      return MEMORY_ERRORS.growth(growthBytes, MAXMEMORY, maxmemoryBytes);
     const fits = moreBytes <= this.remainingGrowthBytes && !this.holdsTooMuch(moreBytes);
-    return fits ? null : MEMORY_ERRORS.growth(growthBytes, residentLimitBytes);
+    const limitName = keyspace.tier === null ? MAXMEMORY : RESIDENT_LIMIT;
+    return fits ? null : MEMORY_ERRORS.growth(growthBytes, limitName, residentLimitBytes);
   }
 
   /**
@@ -151,15 +174,17 @@ export class MemoryGate {
     const { tier } = keyspace;
     if (tier === null) return this.writeError(bytes, effectBytes, 0);
     if (keyspace.memoryBytes + bytes > settings.maxmemoryBytes + limits.overshootBytes)
-      return MEMORY_ERRORS.growth(bytes, settings.maxmemoryBytes);
+      return MEMORY_ERRORS.growth(bytes, MAXMEMORY, settings.maxmemoryBytes);
     if (tier.statistics.ineligibleBytes + bytes > tier.limitBytes + limits.overshootBytes)
-      return MEMORY_ERRORS.growth(bytes, settings.residentLimitBytes);
+      return MEMORY_ERRORS.growth(bytes, RESIDENT_LIMIT, settings.residentLimitBytes);
     return this.writeError(0, effectBytes, 0);
   }
 
   /** Returns the error for a write in a transaction whose earlier writes have used up the budget; otherwise null. */
   unitError(takesMemory: boolean): string | null {
-    return takesMemory && this.holdsTooMuch() ? ERRORS.outOfMemory : this.writeError(0, 0, 0);
+    return takesMemory && this.holdsTooMuch()
+      ? MEMORY_ERRORS.transaction
+      : this.writeError(0, 0, 0);
   }
 
   /** @param bufferBytes the memory of the script's effects and messages. */

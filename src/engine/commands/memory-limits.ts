@@ -6,7 +6,7 @@
  * create much more data than its request contains must call the checks in this file before it changes anything.
  */
 import { MAX_SERIES_COUNT } from '#storage/keyspace/effects/effects.ts';
-import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { MEMORY_ERRORS } from '#protocol/resp/memory-errors.ts';
 import type { CommandContext } from './spec.ts';
 
 /** The maximum sizes, all in bytes. */
@@ -62,7 +62,7 @@ export function mayWrite(context: CommandContext, growthBytes: number, effectByt
  */
 export function mayGrow(context: CommandContext): boolean {
   if (context.node.memory.remainingGrowthBytes > 0) return true;
-  context.reply.limitError(ERRORS.outOfMemory);
+  context.reply.limitError(context.node.memory.shortageError);
   return false;
 }
 

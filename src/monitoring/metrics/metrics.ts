@@ -66,6 +66,11 @@ export const METRICS = {
     label: 'code',
     help: 'Number of error replies by prefix, such as OOM, NOREPLICAS or MOVED.',
   },
+  memoryRefusalsTotal: {
+    type: 'counter',
+    label: 'cause',
+    help: 'Number of errors for lack of memory or disk space, by the cause that the error names.',
+  },
   deniedTotal: {
     type: 'counter',
     label: 'reason',
@@ -155,6 +160,10 @@ export const METRICS = {
     help: 'Memory used by keys, values and their index, or reserved by the change captures of a primary. With data tiering, it includes tier_cold_bytes.',
   },
   maxmemoryBytes: { type: 'gauge', help: 'Limit of memory_used_bytes; 0 means no limit.' },
+  memoryWriteLimitBytes: {
+    type: 'gauge',
+    help: 'The value of memory_used_bytes above which writes are refused or evict keys now: maxmemory_bytes less the memory that connections borrow and fragmentation takes; 0 means no limit.',
+  },
   memoryFragmentationRatio: {
     type: 'gauge',
     help: 'Resident memory of the process divided by the memory that it would use without fragmentation.',

@@ -57,6 +57,8 @@ const SAMPLE: MetricsSample = {
   keys: 4,
   expiredKeysTotal: 1,
   evictedKeysTotal: 1,
+  memoryRefusalsTotal: { maxmemory: 2 },
+  memoryWriteLimitBytes: 0,
   keyspaceHitsTotal: 2,
   keyspaceMissesTotal: 3,
   logAppendBytesTotal: 4,

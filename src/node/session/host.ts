@@ -80,9 +80,6 @@ export interface SessionLimits extends Pick<CommandLimits, 'bulkBytes' | 'queryB
   readonly scriptStallMs: number;
 }
 
-/** The resource that is too scarce for commands with the flag `denyoom`. */
-export type Shortage = 'disk' | 'memory' | 'tier';
-
 /** The part of a session that {@link WriteRules.admitWrite} updates. */
 export interface Writing {
   acknowledges: boolean;
@@ -101,11 +98,10 @@ export interface WriteRules {
   /** Whether writes to this slot, or to all keys (-1), must wait for a slot migration. A script cannot wait. */
   holdsWrites(slot: number): boolean;
   /**
-   * Returns `disk` if the disks are at their reserve, `tier` if memory and the tier file are both full, and `memory` if
-   * `maxmemory` is reached and no key can be evicted. Call it only before a command that may need memory, because it
-   * evicts keys.
+   * Returns the error for commands with the flag `denyoom`, if the disks are at their reserve or memory is full and no
+   * key can be evicted. Call it only before a command that may need memory, because it evicts keys.
    */
-  findShortage(): Shortage | null;
+  findShortage(): string | null;
 }
 
 /** The shard's data, settings and counters. */

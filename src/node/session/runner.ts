@@ -20,13 +20,14 @@ import { KeyNotAdmittedError } from '#storage/keyspace/admitted-keys.ts';
 import { storedNameIn } from '#storage/keyspace/databases.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
-import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { MEMORY_ERRORS } from '#protocol/resp/memory-errors.ts';
 import type { ReplyWriter } from '#protocol/resp/reply.ts';
 import { LoadRefusedError, type Tier } from '#storage/keyspace/tier/tier.ts';
 import { admitCapturedKeys } from './admission/captured-keys.ts';
 import { ColdKeys } from './admission/cold-keys.ts';
 import { Waker, type WakerHost } from './blocking/waker.ts';
-import { admitKeys, errorCode } from './checks.ts';
+import { admitKeys } from './checks.ts';
 import { isRepeatable } from './connection/reply-retries.ts';
 import { ExecutionUnit, type UnitHost } from './execution-unit.ts';
 import type { Scheduler, ShardState, UnitBoundaries } from './host.ts';
@@ -88,7 +89,7 @@ function execAbort(error: string): string {
 function budgetErrorAt({ bytes, length, maxBytes, overflowed }: ReplyWriter, at: number): string {
   if (overflowed) return MEMORY_ERRORS.reply(maxBytes);
   // BF.MADD and BF.INSERT return an array with a result for each item.
-  return bytes[at] === MINUS ? text(bytes, at + 1, length - 2) : ERRORS.outOfMemory;
+  return bytes[at] === MINUS ? text(bytes, at + 1, length - 2) : MEMORY_ERRORS.transaction;
 }
 
 export class Runner implements CommandContext {
@@ -564,6 +565,6 @@ export class Runner implements CommandContext {
     if (reply.length === from || reply.bytes[from] !== MINUS) return;
     const { statistics } = this.#host;
     statistics.failed[entry.id]++;
-    statistics.countError(errorCode(reply.bytes, from));
+    statistics.countError(reply.bytes, from);
   }
 }

@@ -21,7 +21,8 @@ import { HEAP_BYTES_PER_KEY } from '#engine/commands/memory-limits.ts';
 import type { SessionPort } from '#engine/commands/session-port.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import type { RequestDecoder } from '#protocol/resp/decoder.ts';
-import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { MEMORY_ERRORS } from '#protocol/resp/memory-errors.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
 import { type AdmissionHost, admit, admitKnown } from './admission/client.ts';
 import type { ColdWait } from './admission/cold-keys.ts';
@@ -434,7 +435,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
       this.cutOff();
       return;
     }
-    this.host.statistics.countError('ERR');
+    this.host.statistics.countError(writer.bytes, from);
     output.finish(from, awaited);
   }
 

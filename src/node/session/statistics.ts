@@ -2,6 +2,9 @@
  * Counts the commands that this member has run, for INFO and metrics. The arrays are indexed by command ID (see
  * `#protocol/acl/catalog.ts`), so counting costs one addition.
  */
+import { latin1 } from '#base/bytes.ts';
+import { causeOf, type MemoryCause } from '#protocol/resp/memory-causes.ts';
+import { errorCode } from './checks.ts';
 import { Latencies } from './latencies.ts';
 
 /**
@@ -9,6 +12,9 @@ import { Latencies } from './latencies.ts';
  * the total.
  */
 const ERROR_CODES_MAX = 128;
+/** Only a script's own error can be longer. */
+const MAX_REFUSAL_BYTES = 512;
+const CR = 13;
 
 /** Upper bounds of the duration histogram in the metrics, in seconds. One more bucket holds longer durations. */
 export const COMMAND_DURATION_BOUNDS_SECONDS: readonly number[] = [
@@ -30,6 +36,8 @@ export class CommandStatistics {
   /** Total duration in microseconds, estimated from the timed calls. */
   readonly microseconds: Float64Array;
   readonly errors = new Map<string, number>();
+  /** The errors for lack of memory. */
+  readonly refusals = new Map<MemoryCause, number>();
   /** Indexed by command ID; created at the command's first call. */
   readonly #latencies: (Latencies | null)[];
   /** Commands that ran since the start. */
@@ -110,6 +118,7 @@ export class CommandStatistics {
     this.microseconds.fill(0);
     this.#latencies.fill(null);
     this.errors.clear();
+    this.refusals.clear();
     this.processed = 0;
     this.inputBytes = 0;
     this.outputBytes = 0;
@@ -127,21 +136,20 @@ export class CommandStatistics {
     return this.#latencies[id];
   }
 
-  /** Counts an error reply by its code (`WRONGTYPE`, `ERR`…). */
-  countError(given: string): void {
-    const code = safeCode(given);
-    this.errorReplies++;
+  /**
+   * Counts the error reply at `from` by its code (`WRONGTYPE`, `ERR`…), and a refusal for memory also by its cause.
+   * @param change -1 for an error that was counted and is about to be counted again.
+   */
+  countError(bytes: Uint8Array, from: number, change: 1 | -1 = 1): void {
+    const code = safeCode(errorCode(bytes, from));
+    this.errorReplies += change;
     const known = this.errors.get(code);
-    if (known !== undefined) this.errors.set(code, known + 1);
-    else if (this.errors.size < ERROR_CODES_MAX) this.errors.set(code, 1);
-  }
-
-  /** An error that was counted is about to be counted again. */
-  uncountError(given: string): void {
-    const code = safeCode(given);
-    this.errorReplies--;
-    const known = this.errors.get(code);
-    if (known !== undefined) this.errors.set(code, known - 1);
+    if (known !== undefined) this.errors.set(code, known + change);
+    else if (change > 0 && this.errors.size < ERROR_CODES_MAX) this.errors.set(code, 1);
+    if (code !== 'OOM' && code !== 'ERR' && code !== 'EXECABORT') return;
+    const end = Math.min(bytes.indexOf(CR, from), from + MAX_REFUSAL_BYTES);
+    const cause = causeOf(latin1(bytes, from, end));
+    if (cause !== undefined) this.refusals.set(cause, (this.refusals.get(cause) ?? 0) + change);
   }
 }
 

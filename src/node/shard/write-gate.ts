@@ -7,15 +7,9 @@
  */
 import { unreachable } from '#base/invariant.ts';
 import type { Migrations } from '#node/migration/migrations.ts';
-import type {
-  Denial,
-  Refusal,
-  ShardState,
-  Shortage,
-  WriteRules,
-  Writing,
-} from '#node/session/host.ts';
+import type { Denial, Refusal, ShardState, WriteRules, Writing } from '#node/session/host.ts';
 import type { Runner } from '#node/session/runner.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { Pause } from './clients/pause.ts';
 import { FOLLOWING, LOSS_BOUND, READ_ONLY } from './clients/refusals.ts';
@@ -186,15 +180,16 @@ export class WriteGate implements WriteRules {
     return this.#migrations.active && this.#migrations.parks(slot, true);
   }
 
-  findShortage(): Shortage | null {
-    if (this.diskFull) return 'disk';
+  findShortage(): string | null {
+    if (this.diskFull) return ERRORS.diskFull;
     const { keyspace } = this.#member;
-    if (keyspace.tier !== null && keyspace.tier.refusesLoads) return 'tier';
-    const limitBytes = this.#host.node.memory.dataLimitBytes;
+    if (keyspace.tier !== null && keyspace.tier.refusesLoads) return ERRORS.tierFull;
+    const { memory } = this.#host.node;
+    const limitBytes = memory.dataLimitBytes;
     if (keyspace.isWithin(limitBytes)) return null;
     // A slot migration suspends eviction only briefly.
     if (this.#migrations.keepsKeys && !keyspace.eviction.isOff) return null;
-    return this.allows('deletion') && keyspace.evictFor(limitBytes) ? null : 'memory';
+    return this.allows('deletion') && keyspace.evictFor(limitBytes) ? null : memory.shortageError;
   }
 
   /** W7: checks the free space on this member's disk and on the disks of a majority of the voters. */

@@ -1,7 +1,12 @@
 /** Lists the errors of change capture, without the leading `-` and the line ending. */
+import { withCause } from './memory-causes.ts';
+
 export const CAPTURE_ERRORS = {
   full: (name: string): string =>
-    `OOM change capture '${name}' is full; acknowledge its events or raise its maxBytes`,
+    withCause(
+      'capture_full',
+      `OOM change capture '${name}' is full; acknowledge its events or raise its maxBytes`,
+    ),
   tooManyKeys:
     'ERR the command, transaction or script changes too many keys for a change capture; split it',
   reservedKey: (name: string): string =>

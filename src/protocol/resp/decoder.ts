@@ -15,7 +15,8 @@
 import { discardLarge } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { Arguments } from './arguments.ts';
-import { ERRORS, MEMORY_ERRORS, PROTOCOL_ERRORS } from './errors.ts';
+import { ERRORS, PROTOCOL_ERRORS } from './errors.ts';
+import { MEMORY_ERRORS } from './memory-errors.ts';
 import { splitInline } from './inline.ts';
 import { parseInt64 } from './number.ts';
 

@@ -3,6 +3,8 @@
  * the leading `-` and the CRLF, which {@link ReplyWriter.error} adds. Entries that are functions take the values that
  * the text includes.
  */
+import { MAXMEMORY_ERROR, withCause } from './memory-causes.ts';
+
 export const ERRORS = {
   // General
   wrongType: 'WRONGTYPE Operation against a key holding the wrong kind of value',
@@ -106,8 +108,10 @@ export const ERRORS = {
   countNotPositive: 'ERR count should be greater than 0',
   moreKeysThanArguments: "ERR Number of keys can't be greater than number of args",
   /** Redis has no such limit; it builds the result until memory runs out. */
-  resultTooLarge:
+  resultTooLarge: withCause(
+    'reply_size',
     'ERR result exceeds maximum allowed size; work on smaller parts or give the member more memory',
+  ),
 
   // Sorted sets
   scoreNotNumber: 'ERR resulting score is not a number (NaN)',
@@ -271,8 +275,10 @@ export const ERRORS = {
   scriptKilled: 'ERR Script killed by user with SCRIPT KILL...',
   scriptTooLong: (limitMs: number): string =>
     `ERR Script ended and rolled back: it ran for ${limitMs} ms (half of max-stall-ms) where it cannot be paused, such as in MULTI, a callback, a metamethod or one library call`,
-  scriptTooLarge:
+  scriptTooLarge: withCause(
+    'script_size',
     'OOM Script ended and rolled back: its commands and messages need more memory than this member allows; split the work into smaller scripts',
+  ),
   scriptOutdated:
     "TRYAGAIN Script ended and rolled back: this member's role or data changed while the script was running",
   scriptTooComplex: 'ERR Error compiling script (new function): it needs too much time or memory',
@@ -307,8 +313,10 @@ export const ERRORS = {
     'TRYAGAIN A slot migration is blocking a command in this script; retry the script',
   scriptForeignSlot: 'ERR Script attempted to access a non local key in a cluster node',
   commandTooLargeForScript: 'ERR The command exceeds client-query-buffer-limit; split it',
-  replyTooLargeForScript:
+  replyTooLargeForScript: withCause(
+    'script_size',
     'ERR The reply is too large for a script: it exceeds the Lua memory limit; request fewer elements',
+  ),
   functionFlushMode: 'ERR FUNCTION FLUSH only supports SYNC|ASYNC option',
   libraryNameMissing: 'ERR library name argument was not given',
   unknownArgument: (argument: string): string => `ERR Unknown argument ${argument}`,
@@ -329,12 +337,16 @@ export const ERRORS = {
   /** Redis has no such limit. Here, the logged effect of each element repeats the key. */
   tooManyForKey:
     'ERR key length multiplied by element count exceeds client-query-buffer-limit; split the command',
-  outOfMemory: "OOM command not allowed when used memory > 'maxmemory'.",
+  outOfMemory: MAXMEMORY_ERROR,
   /** Uses the OOM prefix, which clients already treat as "no more writes for now". */
-  diskFull:
+  diskFull: withCause(
+    'disk_full',
     'OOM command not allowed: too few disks of this shard have free space for the transaction log; delete keys or add storage. Reads and deletes still work.',
-  tierFull:
+  ),
+  tierFull: withCause(
+    'tier_full',
     'OOM command not allowed: memory and the volume for cold values are both full; delete keys or enlarge the volume. Deletes still work.',
+  ),
   /** Similar to Redis' min-replicas-max-lag: acknowledged writes have been waiting too long to reach a majority. */
   lossBound:
     'NOREPLICAS Writes are refused until a majority of members has stored the earlier writes: async-loss-bound-ms was exceeded.',
@@ -465,10 +477,14 @@ export const ERRORS = {
     }[denial];
     return `NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This command is no longer allowed for the following reason: ${reason}`;
   },
-  noMemoryForRequest:
+  noMemoryForRequest: withCause(
+    'request_memory',
     'OOM too little free memory for a request of this size; retry, split it or give the member more memory',
-  transactionTooBig:
+  ),
+  transactionTooBig: withCause(
+    'request_size',
     'ERR Protocol error: transaction exceeds the query buffer limit (client-query-buffer-limit); split it or give the member more memory',
+  ),
 } as const;
 
 /** The errors after which the connection is closed (Redis' networking.c). */
@@ -483,34 +499,10 @@ export const PROTOCOL_ERRORS = {
   invalidBulk: 'ERR Protocol error: invalid bulk length',
   unauthenticatedBulk: 'ERR Protocol error: unauthenticated bulk length',
   /** Redis closes the connection without a reply here (client-query-buffer-limit). Holdfast reports the reason. */
-  requestTooBig:
+  requestTooBig: withCause(
+    'request_size',
     'ERR Protocol error: request exceeds the query buffer limit (client-query-buffer-limit); split it or give the member more memory',
-} as const;
-
-/** Errors for exceeding the memory budget. Each names the limit and the fix. Sizes are in bytes. */
-export const MEMORY_ERRORS = {
-  string: (limit: number): string =>
-    `ERR string exceeds maximum allowed size (${limit} bytes on a member of this size); split the value or give the member more memory`,
-  argument: (limit: number): string =>
-    `ERR Protocol error: invalid bulk length: the limit is ${limit} bytes on a member of this size; split the value or give the member more memory`,
-  keyName: (limit: number): string =>
-    `ERR key name exceeds the limit of ${limit} bytes on a member of this size; use a shorter name or give the member more memory`,
-  reply: (limit: number): string =>
-    `ERR reply exceeds the limit of ${limit} bytes; read the data in parts or give the member more memory`,
-  write: (limit: number): string =>
-    `ERR write exceeds the limit of ${limit} bytes of log for one command, transaction or script; split it or give the member more memory`,
-  coldValues: (limit: number): string =>
-    `OOM command not allowed: it needs more than ${limit} bytes of cold values at once; split the command or give the member more memory`,
-  coldTransaction: (keys: number, bytes: number): string =>
-    `OOM command not allowed: the transaction needs more than ${keys} cold values or ${bytes} bytes of them; split the transaction`,
-  growth: (needed: number, maxmemory: number): string =>
-    `OOM command not allowed: it needs ${needed} bytes, which do not fit in 'maxmemory' (${maxmemory} bytes); delete keys or give the member more memory`,
-  elements: (limit: number): string =>
-    `ERR collection has reached the limit of ${limit} elements; remove elements or use another key`,
-  keys: (limit: number): string =>
-    `ERR too many keys or options: they need more than the ${limit} bytes that one connection may use; split the command`,
-  watches:
-    'OOM command not allowed: watched keys take half of the client memory limit; retry the transaction or watch fewer keys',
+  ),
 } as const;
 
 /** Returns the part of an argument that Redis quotes in an error: up to a zero byte, and at most `maxLength` characters. */

@@ -319,6 +319,11 @@ export class KeyspaceCore {
     return this.store.memory.isWithin(limitBytes);
   }
 
+  /** See `MemoryUse.exhaustedLimit`. */
+  get exhaustedLimit() {
+    return this.store.memory.exhaustedLimit;
+  }
+
   /** True if eviction would delete keys to reach `limitBytes`. Unlike {@link isWithin}, it frees nothing. */
   exceeds(limitBytes: number): boolean {
     const { memory } = this.store;

@@ -133,6 +133,8 @@ export interface InfoData {
     readonly peakBytes: number;
     readonly residentBytes: number;
     readonly maxmemoryBytes: number;
+    /** The limit that applies to writes now; 0 for none. */
+    readonly writeLimitBytes: number;
     readonly policy: string;
     readonly systemBytes: number;
     /** Effects and entries that are not committed yet. */

@@ -148,6 +148,7 @@ function memory({ memory: m, clients: c, scripts: s }: InfoData): Fields {
     ['maxmemory_human', humanBytes(m.maxmemoryBytes)],
     ['maxmemory_policy', m.policy],
     ['maxmemory_clients', c.limitBytes],
+    ['mem_write_limit', m.writeLimitBytes],
     ['max_value_bytes', c.maxValueBytes],
     ['max_reply_bytes', c.maxReplyBytes],
     ['mem_address_unit', UNIT_BYTES],

@@ -88,7 +88,7 @@ test('MEMORY STATS and INFO report the same fragmentation', () => {
 test('INFO returns the requested sections in a fixed order', () => {
   statistics.calls[commands.byName('get')?.id ?? 0] = 4;
   statistics.microseconds[commands.byName('get')?.id ?? 0] = 10;
-  statistics.countError('WRONGTYPE');
+  statistics.countError(Buffer.from('-WRONGTYPE no\r\n'), 0);
   expect(renderInfo(DATA, commands, ['KEYSPACE', 'cluster', 'nosuch'])).toBe(
     '# Cluster\r\ncluster_enabled:1\r\n\r\n# Keyspace\r\ndb0:keys=5,expires=1,avg_ttl=1500\r\n',
   );

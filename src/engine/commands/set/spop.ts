@@ -3,7 +3,8 @@ import { KEY, oneKey, setCommand } from '#engine/commands/define.ts';
 import { effectBytesOf, mayWrite, replyIsLost } from '#engine/commands/memory-limits.ts';
 import { raiseShrunk } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
-import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { MEMORY_ERRORS } from '#protocol/resp/memory-errors.ts';
 import { findSet, replyAllMembers } from './find-set.ts';
 
 function run(context: CommandContext): void {

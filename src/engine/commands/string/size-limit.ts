@@ -1,7 +1,8 @@
 /** Enforces the maximum string length for commands that can extend a string. */
 import { mayWrite } from '#engine/commands/memory-limits.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
-import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { MEMORY_ERRORS } from '#protocol/resp/memory-errors.ts';
 
 /** Redis' default `proto-max-bulk-len`, in bytes. */
 export const MAX_STRING_BYTES = 512 * 1024 * 1024;

@@ -53,6 +53,7 @@ export function infoData(statistics: InfoCommandStatistics): InfoData {
       peakBytes: 2_000_000,
       residentBytes: 3_145_728,
       maxmemoryBytes: 0,
+      writeLimitBytes: 0,
       policy: 'noeviction',
       systemBytes: 8_000_000_000,
       logBufferBytes: 0,

@@ -2,7 +2,8 @@
 import { KEYS, remainingKeys, transactionCommand } from '#engine/commands/define.ts';
 import { HEAP_BYTES_PER_KEY, mayHoldKeys } from '#engine/commands/memory-limits.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
-import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { MEMORY_ERRORS } from '#protocol/resp/memory-errors.ts';
 
 /** A connection can always watch this much, which is about ten keys. */
 const GUARANTEED_BYTES = 4096;

@@ -5,6 +5,7 @@
  *
  * A frame is a type (u8), the call's ID (u53), an offset (u32), the size of the response (u32) and a body.
  */
+import { withCause } from '#protocol/resp/memory-causes.ts';
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import { SearchError } from '#engine/search/errors.ts';
 import type { SearchHost } from './host.ts';
@@ -20,8 +21,10 @@ const ABANDONED_MS = 3000;
 /** The responses in transit may together be this many times as large as the largest result. */
 const BUFFERED_RESULTS = 3;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
-const NO_MEMORY =
-  'OOM search results exceed the memory limit of the member; request fewer results or fields, or a lower offset';
+const NO_MEMORY = withCause(
+  'search_results',
+  'OOM search results exceed the memory limit of the member; request fewer results or fields, or a lower offset',
+);
 
 export interface Call {
   readonly id: number;

@@ -1,4 +1,5 @@
 /** Keeps the contents of an index up to date, in the background and on demand for queries. */
+import { withCause } from '#protocol/resp/memory-causes.ts';
 import type { Steps } from '#base/steps.ts';
 import { endOfTables, firstTableOf } from '#storage/keyspace/databases.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
@@ -63,7 +64,10 @@ export class Indexer {
       backfill.step();
       if (backfill.isPaused && !this.#keyspace.eviction.hasCandidates) {
         throw new SearchError(
-          'OOM the index is incomplete because its backfill reached maxmemory; free memory or raise the limit',
+          withCause(
+            'search_index',
+            'OOM the index is incomplete because its backfill reached maxmemory; free memory or raise the limit',
+          ),
         );
       }
       yield;

@@ -2,6 +2,7 @@
  * Manages the life of one index on one member: it replaces the contents after a flush, SWAPDB or a failed
  * allocation, reports their memory, and ensures that no query continues on contents that were replaced or dropped.
  */
+import { withCause } from '#protocol/resp/memory-causes.ts';
 import type { ByteRange } from '#base/byte-range.ts';
 import type { Steps } from '#base/steps.ts';
 import { type Arena, ArenaFullError } from '#storage/data/arena.ts';
@@ -266,7 +267,7 @@ export class SearchIndex {
   #activeIndexer(): Indexer {
     this.#refuseIfDropped();
     const indexer = this.#currentIndexer();
-    if (indexer === null) throw new SearchError(`OOM ${NO_MEMORY}`);
+    if (indexer === null) throw new SearchError(withCause('search_index', `OOM ${NO_MEMORY}`));
     return indexer;
   }
 

@@ -28,7 +28,7 @@ test('the metrics by group and by access type are sums over their commands', () 
   run('hset', 5);
   run('zadd', 3);
   run('ping', 7);
-  statistics.countError('WRONGTYPE');
+  statistics.countError(Buffer.from('-WRONGTYPE no\r\n'), 0);
   const options = { commands, durationBoundsSeconds: BOUNDS };
   const metrics = commandMetrics(statistics, options);
   const { commandsByGroupTotal: groups, commandDurationByAccessSeconds: durations } = metrics;

@@ -1,4 +1,5 @@
 /** Aggregates the per-command counters into metrics by command, by group and by access type, at scrape time. */
+import { MEMORY_CAUSES } from '#protocol/resp/memory-causes.ts';
 import type { HistogramCounts } from '#base/histogram.ts';
 import type { MetricsSample } from '#monitoring/metrics/metrics.ts';
 
@@ -20,6 +21,7 @@ export interface CommandCounts {
   readonly rejected: ArrayLike<number>;
   readonly microseconds: ArrayLike<number>;
   readonly errors: ReadonlyMap<string, number>;
+  readonly refusals: ReadonlyMap<string, number>;
   latenciesOf(id: number): { between(boundsSeconds: readonly number[]): ArrayLike<number> } | null;
 }
 
@@ -37,6 +39,7 @@ type CommandMetrics = Pick<
   | 'commandsByAccessTotal'
   | 'commandDurationByAccessSeconds'
   | 'errorsTotal'
+  | 'memoryRefusalsTotal'
 >;
 
 interface Sum {
@@ -89,6 +92,9 @@ export function commandMetrics(
       other: { boundsSeconds, ...other },
     },
     errorsTotal: { ...ERRORS_FROM_START, ...Object.fromEntries(statistics?.errors ?? []) },
+    memoryRefusalsTotal: Object.fromEntries(
+      MEMORY_CAUSES.map((cause) => [cause, statistics?.refusals.get(cause) ?? 0]),
+    ),
   };
 }
 

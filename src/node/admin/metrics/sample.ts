@@ -57,7 +57,8 @@ const ROLES = ['primary', 'replica', 'log', 'unformed'] as const;
 export function sampleOf(sources: SampleSources): MetricsSample {
   const { member, clients, io } = sources;
   const raft = member?.raft;
-  const used = member ? member.keyspace.memoryBytes + member.keyspace.captures.unusedBytes : 0;
+  const reservedBytes = member?.keyspace.captures.unusedBytes ?? 0;
+  const used = (member?.keyspace.memoryBytes ?? 0) + reservedBytes;
   const maxmemoryBytes = member?.host.settings.maxmemoryBytes ?? sources.maxmemoryBytes;
   const newest = member?.snapshots.newest ?? null;
   const search = member?.host.search.totals();
@@ -98,6 +99,8 @@ export function sampleOf(sources: SampleSources): MetricsSample {
     logDirectIo: io.isLogDirect ? 1 : 0,
     databaseMemoryUsagePercentage: maxmemoryBytes > 0 ? (100 * used) / maxmemoryBytes : 0,
     memoryUsedBytes: used,
+    memoryWriteLimitBytes:
+      member && maxmemoryBytes > 0 ? member.host.node.memory.dataLimitBytes + reservedBytes : 0,
     maxmemoryBytes,
     snapshotIndex: newest?.index ?? 0,
     snapshotSizeBytes: newest?.sizeBytes ?? 0,

@@ -32,7 +32,7 @@ import {
   refuseUnknown,
   type RejectionHost,
 } from './rejections.ts';
-import { checkCommand, checkForm, errorOfFault, errorOfShortage, findCommand } from './rules.ts';
+import { checkCommand, checkForm, errorOfFault, findCommand } from './rules.ts';
 import { awaitsWoken, type WokenHost } from './woken-first.ts';
 import type { Waiter } from '#node/session/connection/waits.ts';
 import { MAX_STARVED_MS } from '#node/session/connection/request-queue.ts';
@@ -169,7 +169,7 @@ function errorOfState<S extends Client>(
   args: Arguments,
 ): string | null {
   const shortage = growsMemory(entry, session.transaction) ? host.gate.findShortage() : null;
-  if (shortage !== null) return errorOfShortage(shortage);
+  if (shortage !== null) return shortage;
   if (session.inSubscribedMode && !entry.inSubscribedMode)
     return ERRORS.onlySubscribing(entry.fullName);
   if (session.monitoring && (entry.isReadOnly || mayChange(host.node, entry, args)))

@@ -11,7 +11,8 @@ import type { ShardState } from '#node/session/host.ts';
 import type { Transaction } from '#node/session/transaction.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 import type { RequestDecoder } from '#protocol/resp/decoder.ts';
-import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { MEMORY_ERRORS } from '#protocol/resp/memory-errors.ts';
 import { DATABASE_COUNT, PREFIXES } from '#storage/keyspace/databases.ts';
 import { LoadWaiter } from '#storage/keyspace/tier/read-ahead.ts';
 import type { Tier } from '#storage/keyspace/tier/tier.ts';
@@ -80,7 +81,9 @@ export class ColdKeys<S extends ColdClient> {
     const holdsTooMuch = this.#host.node.memory.holdsTooMuch();
     if (entry.keyAt > 0 && !this.#tier.refusesLoads && !holdsTooMuch) return null;
     const coldBytes = this.#visit(session, entry, args, null);
-    return coldBytes > 0 && holdsTooMuch ? ERRORS.outOfMemory : this.#refusal(entry, coldBytes);
+    return coldBytes > 0 && holdsTooMuch
+      ? MEMORY_ERRORS.transaction
+      : this.#refusal(entry, coldBytes);
   }
 
   /** Admits a client's command. Returns null if it may run now, and otherwise 'parked' or its error. */

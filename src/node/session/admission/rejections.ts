@@ -7,7 +7,7 @@ import type { CommandEntry } from '#engine/commands/command-index.ts';
 import { checkPermissions, type DeniedAt, describeDenial } from '#engine/commands/permissions.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { errorCode, unknownCommand } from '#node/session/checks.ts';
+import { unknownCommand } from '#node/session/checks.ts';
 import type { ClientState } from '#node/session/connection/client-state.ts';
 import { LEAVES_AT_ONCE } from '#node/session/connection/pending-replies.ts';
 import type { ShardState } from '#node/session/host.ts';
@@ -115,7 +115,7 @@ export function endByError(
   const { output } = session;
   const from = output.writer.length;
   output.writer.error(error);
-  statistics.countError('ERR');
+  statistics.countError(output.writer.bytes, from);
   output.finish(from, LEAVES_AT_ONCE);
   session.closing = true;
 }
@@ -131,6 +131,6 @@ function answer(
   const from = reply.length;
   if (entry !== null) statistics.rejected[entry.id]++;
   reply.error(error);
-  statistics.countError(errorCode(reply.bytes, from));
+  statistics.countError(reply.bytes, from);
   output.finish(from, LEAVES_AT_ONCE);
 }

@@ -1,7 +1,8 @@
 /** Tests that a client and its scripts pass the same checks. test/sim/following covers replicated commands. */
 import { expect, test } from 'vitest';
 import { TestHost } from '#node/session/testing/host.ts';
-import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { MEMORY_ERRORS } from '#protocol/resp/memory-errors.ts';
 import { prefixOf } from '#storage/keyspace/databases.ts';
 
 const CALL = 'return redis.pcall(unpack(ARGV))';

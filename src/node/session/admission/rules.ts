@@ -7,10 +7,11 @@ import { unreachable } from '#base/invariant.ts';
 import type { CommandEntry, CommandIndex } from '#engine/commands/command-index.ts';
 import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
 import type { CommandLimits } from '#engine/commands/memory-limits.ts';
-import type { ShardState, Shortage } from '#node/session/host.ts';
+import type { ShardState } from '#node/session/host.ts';
 import { keyBytesInEffects } from '#node/session/transaction.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
-import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { MEMORY_ERRORS } from '#protocol/resp/memory-errors.ts';
 import { hasPrefix } from '#storage/keyspace/databases.ts';
 
 export type Origin = 'client' | 'script' | 'replication';
@@ -73,11 +74,6 @@ export function errorOfFault(fault: Fault, limits: CommandLimits): string {
     default:
       return unreachable(fault);
   }
-}
-
-export function errorOfShortage(shortage: Shortage): string {
-  if (shortage === 'tier') return ERRORS.tierFull;
-  return shortage === 'disk' ? ERRORS.diskFull : ERRORS.outOfMemory;
 }
 
 /** Whether the command names a key with the reserved prefix (`#storage/keyspace/databases.ts`). */

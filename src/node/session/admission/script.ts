@@ -7,19 +7,12 @@ import type { EngineIdentity } from '#engine/commands/server/version.ts';
 import { SCRIPT_FLAGS } from '#engine/lua/engine.ts';
 import { CROSS_SLOT, NO_SLOT, slotOf } from '#node/session/checks.ts';
 import type { ClientState } from '#node/session/connection/client-state.ts';
-import type { Router, ShardState, Shortage } from '#node/session/host.ts';
+import type { Router, ShardState } from '#node/session/host.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { isAtLeast } from '#base/engine-version.ts';
 import { whyDenied } from './rejections.ts';
-import {
-  checkCommand,
-  checkForm,
-  errorOfFault,
-  errorOfShortage,
-  findCommand,
-  type RulesHost,
-} from './rules.ts';
+import { checkCommand, checkForm, errorOfFault, findCommand, type RulesHost } from './rules.ts';
 
 export type ScriptAdmissionHost = RulesHost &
   Pick<ShardState, 'gate' | 'keyspace' | 'node'> &
@@ -38,7 +31,7 @@ export class ScriptAdmission {
   #flags = 0;
   #slot = NO_SLOT;
   /** The shortage when the script started. */
-  #shortage: Shortage | null = null;
+  #shortage: string | null = null;
   /** The script has called a write command. As in Redis, `maxmemory` then no longer stops it halfway. */
   #calledWrite = false;
 
@@ -67,7 +60,7 @@ export class ScriptAdmission {
     this.#shortage = gate.findShortage();
     if (!declaresWrites) return null;
     if (this.#shortage !== null && (flags & ALLOW_OOM) === 0) {
-      return errorOfShortage(this.#shortage);
+      return this.#shortage;
     }
     return readOnly ? ERRORS.writingScriptReadOnly : null;
   }
@@ -118,8 +111,9 @@ export class ScriptAdmission {
     const shortage = entry.denyOom ? this.#shortage : null;
     if (shortage === null) return null;
     // No script may use the disks' reserve, which deletes need.
-    const mayExceed = shortage !== 'disk' && (this.#calledWrite || (this.#flags & ALLOW_OOM) !== 0);
-    return mayExceed ? null : errorOfShortage(shortage);
+    const mayExceed =
+      shortage !== ERRORS.diskFull && (this.#calledWrite || (this.#flags & ALLOW_OOM) !== 0);
+    return mayExceed ? null : shortage;
   }
 
   #admitSlot(session: ClientState, slot: number): string | null {

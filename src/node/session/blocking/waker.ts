@@ -14,7 +14,7 @@ import type { CommandContext } from '#engine/commands/spec.ts';
 import type { KeyType } from '#storage/keyspace/keyspace.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { errorCode, slotOf } from '#node/session/checks.ts';
+import { slotOf } from '#node/session/checks.ts';
 import { LEAVES_AT_ONCE, WAITS_FOR_LEASE } from '#node/session/connection/pending-replies.ts';
 import type { ExecutionUnit } from '#node/session/execution-unit.ts';
 import type { Scheduler, ShardState, UnitBoundaries } from '#node/session/host.ts';
@@ -325,7 +325,7 @@ export class Waker {
     reply.error(error);
     if ('type' in awaits) this.#touchAwaitedKeys(session, entry, awaits);
     statistics.rejected[entry.id]++;
-    statistics.countError(errorCode(reply.bytes, from));
+    statistics.countError(reply.bytes, from);
     this.forget(session);
   }
 

@@ -19,7 +19,8 @@ import type { KillOutcome, RunningScript } from '#engine/commands/scripting/scri
 import { LuaEngine, type LuaHost, type LuaOutcome } from '#engine/lua/engine.ts';
 import type { Savepoint } from '#storage/keyspace/effects/savepoint.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
-import { ERRORS, MEMORY_ERRORS } from '#protocol/resp/errors.ts';
+import { ERRORS } from '#protocol/resp/errors.ts';
+import { MEMORY_ERRORS } from '#protocol/resp/memory-errors.ts';
 import { ReplyWriter } from '#protocol/resp/reply.ts';
 import {
   isAfter72,
@@ -327,7 +328,7 @@ export class ScriptRunner implements LuaHost {
       return;
     }
     if (this.#repeatsError(engine)) {
-      this.#host.statistics.uncountError(errorCode(engine.bytes, engine.replyStart));
+      this.#host.statistics.countError(engine.bytes, engine.replyStart, -1);
     }
     reply.raw(engine.bytes, engine.replyStart, engine.replyEnd);
     if (reply.overflowed && this.#hasActed) {
@@ -436,7 +437,7 @@ export class ScriptRunner implements LuaHost {
       if (isTooLarge) reply.limitError(refusal);
       else reply.error(refusal);
       const code = errorCode(reply.bytes, 0);
-      this.#host.statistics.countError(code);
+      this.#host.statistics.countError(reply.bytes, 0);
       // Redis never stops a script for OOM after its first write, so scripts are not prepared for a full disk.
       const undoesScript = isTooLarge || RETRIED_CODES.has(code) || refusal === ERRORS.diskFull;
       if (this.#budget.hasWritten && undoesScript) this.end(refusal);

@@ -1,4 +1,5 @@
 /** Keeps replicated changes within the member's memory and disk. The checks throw a FollowingRefusal. */
+import { MEMORY_ERRORS } from '#protocol/resp/memory-errors.ts';
 import { FollowingRefusal } from '#storage/following/refusals.ts';
 import { MAX_STATE_BYTES } from '#storage/following/state.ts';
 import { bytesOf, type Library } from '#storage/keyspace/libraries.ts';
@@ -14,19 +15,13 @@ export function writeTooLarge(host: ServingView): FollowingRefusal {
   return new FollowingRefusal('TooLarge', message);
 }
 
-function outOfMemory(): FollowingRefusal {
-  return new FollowingRefusal(
-    'OutOfMemory',
-    'the shard has reached maxmemory; give the members more memory',
-  );
-}
-
 /** Checks that a unit may begin. */
 export function checkCapacity({ gate }: ServingView, hasItems: boolean): void {
   if (gate.diskFull)
     throw new FollowingRefusal('DiskFull', 'the disks of the shard are full; enlarge them');
   if (!hasItems) return;
-  if (gate.findShortage() !== null) throw outOfMemory();
+  const shortage = gate.findShortage();
+  if (shortage !== null) throw new FollowingRefusal('OutOfMemory', shortage);
   if (!gate.allows('replication')) {
     throw new FollowingRefusal('Busy', 'the primary is delaying writes; retry');
   }
@@ -35,7 +30,8 @@ export function checkCapacity({ gate }: ServingView, hasItems: boolean): void {
 /** Checks that the running unit may continue. */
 export function checkGrowth(host: ServingView): void {
   if (host.keyspace.effects.length > maxUnitBytes(host)) throw writeTooLarge(host);
-  if (host.node.memory.holdsTooMuch()) throw outOfMemory();
+  if (host.node.memory.holdsTooMuch())
+    throw new FollowingRefusal('OutOfMemory', MEMORY_ERRORS.transaction);
 }
 
 export function checkStateSize(records: readonly Library[]): void {

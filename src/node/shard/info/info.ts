@@ -34,6 +34,7 @@ export type InfoHost = Pick<
   | 'functions'
   | 'limits'
   | 'loaded'
+  | 'node'
   | 'publisher'
   | 'runner'
   | 'scripts'
@@ -121,6 +122,7 @@ export function infoOf(
       peakBytes: host.rateSampler.peakBytes(keyspace.memoryBytes),
       residentBytes: processInfo.residentBytes,
       maxmemoryBytes: host.settings.maxmemoryBytes,
+      writeLimitBytes: host.settings.maxmemoryBytes && host.node.memory.dataLimitBytes,
       policy: host.settings.get('maxmemory-policy'),
       systemBytes: processInfo.systemBytes,
       logBufferBytes: member.batches.inFlightBytes + keyspace.effects.length,

@@ -43,7 +43,7 @@ export const MAX_KEYS = 2 ** 30;
  * Below this limit all writes are refused. This matches Redis, which uses more even when empty, so a limit of 1 forbids
  * writes.
  */
-const MIN_LIMIT_BYTES = 1024;
+export const MIN_LIMIT_BYTES = 1024;
 
 /** The most that keys and values may take together with those that are deleted but not freed yet. */
 export function maxHeldBytes(limitBytes: number): number {
@@ -121,6 +121,14 @@ export class MemoryUse {
     const share = 1 - (SPARE_CHUNKS - chunksLeft) / (2 * EVICTING_CHUNKS);
     const arenaBytes = (chunkCount - SPARE_CHUNKS) * CHUNK_BYTES * Math.max(0.5, share);
     return Math.min(targetBytes, arenaBytes + this.coldBytes);
+  }
+
+  /** The limit besides `maxmemory` that the live data has reached; null for none. */
+  get exhaustedLimit(): 'keyCount' | 'addresses' | 'residentLimit' | null {
+    const { arena, tier } = this.#store;
+    if (this.#hasMaxKeys) return 'keyCount';
+    if (arena.chunksLeft < SPARE_CHUNKS) return 'addresses';
+    return tier !== null && this.usedBytes > tier.limitBytes ? 'residentLimit' : null;
   }
 
   get #hasMaxKeys(): boolean {
