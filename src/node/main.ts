@@ -7,7 +7,7 @@ import { type Logger, pino } from 'pino';
 import { printableLines } from '#base/printable.ts';
 import { parseArguments, renderHelp } from '#protocol/config/arguments.ts';
 import { lowerCompilerPriority, raiseInliningLimits } from './server/compiler-tuning.ts';
-import { containerBytes } from './server/gc-monitor.ts';
+import { containerBytes } from './server/memory/gc-monitor.ts';
 import { Node } from './server/node.ts';
 import { affordableConnections, openFileLimit } from './server/open-files.ts';
 

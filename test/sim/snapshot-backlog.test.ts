@@ -43,7 +43,11 @@ test.each(['primary', 'replica'])('deletions on a %s wait for its snapshot file'
 
 test('a snapshot is repeated if one command changes more than the free memory can hold', () => {
   const { shard, client, slow, resume } = start('primary');
-  shard.ask(slow, ({ host }) => (host.clientMemory.measureFreeBytes = () => 30 << 20));
+  shard.ask(
+    slow,
+    ({ host }) =>
+      (host.clientMemory.measureContainer = () => ({ freeBytes: 30 << 20, socketBytes: 0 })),
+  );
   ask(shard, client, 'DEL', ...KEYS);
   expect(slow.disk.snapshots.pendingBytes).toBeLessThan(9 << 20);
   resume();
@@ -61,7 +65,7 @@ test('the scan of one large element completes although memory is short', () => {
   const resume = primary.disk.snapshots.hang();
   const index = shard.ask(primary, (member) => {
     member.keyspace.sets.add(key, 0, 1, element, 0, element.length);
-    member.host.clientMemory.measureFreeBytes = () => 30 << 20;
+    member.host.clientMemory.measureContainer = () => ({ freeBytes: 30 << 20, socketBytes: 0 });
     return member.checkpoint();
   });
   pass(shard, 1000);

@@ -11,6 +11,7 @@ import { LOADS, MIB, repeat, ROWS_WITHOUT_LOAD } from './limit-loads/loads.ts';
 import { fill, planRound, runRound } from './limit-loads/round.ts';
 import { infoOf, startShard } from './limit-loads/shard.ts';
 import { tryCgroups } from './memory-cgroups.ts';
+import type { RawClient } from './raw-client.ts';
 
 /** Ends a round that hangs. The longest one takes about a minute on two CPUs. */
 const ROUND_TIMEOUT_MS = 300_000;
@@ -31,6 +32,17 @@ const rounds = LOADS.flatMap((load) =>
 ).filter(({ load }) => new RegExp(process.env['LIMIT_ROWS'] ?? '').test(load.rows[0]));
 const cgroups = tryCgroups();
 cgroups?.remove();
+
+async function openMany(open: () => Promise<RawClient>, count: number): Promise<RawClient[]> {
+  const clients: RawClient[] = [];
+  const add = async (): Promise<void> => {
+    const client = await open();
+    expect(await client.call('HELLO', 3)).toMatch(/^%/);
+    clients.push(client);
+  };
+  while (clients.length < count) await Promise.all(Array.from({ length: 100 }, add));
+  return clients;
+}
 
 test('each limit on memory, scripts and connections has a load', () => {
   const rows = readFileSync('docs/reference/limits.md', 'utf8')
@@ -57,7 +69,7 @@ describe.skipIf(cgroups === null)(`SEED=${SEED}`, { timeout: 1_500_000 }, () => 
       await fill(shard, fillMib * MIB);
       const title = `${name}, ${load.rows[0]}: ${Object.values(plan).join(' ')}`;
       const startedMs = Date.now();
-      // A client that still waits then counts as closed (L4).
+      // A client that still waits then counts as closed.
       const deadline = setTimeout(shard.closeClients, ROUND_TIMEOUT_MS);
       const summary = await runRound(shard, load, plan).catch(
         async (error: Error & { actual?: unknown }) => {
@@ -109,6 +121,35 @@ describe.skipIf(cgroups === null)(`SEED=${SEED}`, { timeout: 1_500_000 }, () => 
     // A woken command does not wait for free memory. Its error ends the chain and leaves the element in place.
     const { errors, lists } = await wake(repeat(6, move), ['RPUSH', 'q0', { bytes: 30 * MIB }]);
     expect([errors.filter((error) => !error.startsWith('ERR reply')), lists]).toEqual([[], ':1']);
+  });
+
+  test.for([
+    [2000, 16, false],
+    [1000, 30, true],
+    [5000, 8, false],
+  ] as const)('a full member serves %i clients that pipeline %i writes', async (load) => {
+    const [count, depth, tlsEnabled] = load;
+    const shard = await startShard({ tlsEnabled });
+    await fill(shard, 170 * MIB);
+    const clients = await openMany(await shard.connectorTo('primary'), count);
+    const sets = (at: number) => repeat(depth, () => ['SET', `key${at % 100}`, { bytes: 10_000 }]);
+    const outcomes = await Promise.all(clients.map(({ socket }, at) => run(socket, sets(at))));
+    expect(shard.restarts()).toEqual([0, 0, 0]);
+    console.log(`${count} pipelines: ${shard.takePeaksMib().join('/')} MiB`);
+    const errors = new Set(outcomes.flatMap((outcome) => [...outcome.errors]));
+    expect([[...errors], outcomes.filter(({ isClosed }) => isClosed).length]).toEqual([[], 0]);
+  });
+
+  test('a full member survives 5,000 subscribers that do not read', async () => {
+    const shard = await startShard({ tlsEnabled: false });
+    await fill(shard, 170 * MIB);
+    const open = await shard.connectorTo('primary');
+    const subscribers = await openMany(open, 5000);
+    await Promise.all(subscribers.map((one) => one.call('SUBSCRIBE', 'news')));
+    const messages = repeat(100, () => ['PUBLISH', 'news', { bytes: 10_000 }]);
+    const { errors, isClosed } = await run((await open()).socket, messages);
+    expect([[...errors], isClosed, shard.restarts()]).toEqual([[], false, [0, 0, 0]]);
+    console.log(`5,000 subscribers: ${shard.takePeaksMib().join('/')} MiB`);
   });
 
   test('a half-full member holds 5,000 idle TLS connections', async () => {

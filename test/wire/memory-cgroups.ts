@@ -1,6 +1,10 @@
-/** A memory cgroup (v1 or v2) for each member of a local cluster, like the one that the kubelet gives a pod. */
+/**
+ * A memory cgroup (v1 or v2) for each member of a local cluster, like the one that the kubelet gives a pod. On v1, a
+ * thread enforces the limit on the sum of a member's memory and its socket buffers, as the kernel does on v2.
+ */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Worker } from 'node:worker_threads';
 
 const ROOT = '/sys/fs/cgroup';
 
@@ -8,6 +12,7 @@ export class MemoryCgroups {
   readonly #directory: string;
   readonly #isV2: boolean;
   readonly #members: string[] = [];
+  readonly #watchers = new Map<string, { worker: Worker; peakKib: Int32Array }>();
 
   /** Throws if this process cannot create a memory cgroup. */
   constructor() {
@@ -37,6 +42,17 @@ export class MemoryCgroups {
     writeFileSync(join(directory, `memory.${limit}`), String(limitBytes));
     const swapFile = join(directory, `memory.${swap}`);
     if (existsSync(swapFile)) writeFileSync(swapFile, '0');
+    if (this.#isV2) return;
+    // Any limit makes v1 count socket buffers.
+    writeFileSync(join(directory, 'memory.kmem.tcp.limit_in_bytes'), String(2 ** 40));
+    const peakKib = new Int32Array(new SharedArrayBuffer(4));
+    const workerData = { directory, limitBytes, peakKib };
+    const worker = new Worker(new URL('./socket-limit.ts', import.meta.url), {
+      workerData,
+      env: {},
+    });
+    worker.unref();
+    this.#watchers.set(member, { worker, peakKib });
   }
 
   /** Moves a process into a member's cgroup. Memory that it already has is not counted there. */
@@ -53,11 +69,12 @@ export class MemoryCgroups {
     return `--import=data:text/javascript,${encodeURIComponent(code)}`;
   }
 
-  /** The member's highest resident memory since the last call, in bytes, without the program files that it maps. */
+  /** The member's highest memory since the last call, in bytes, without the program files that it maps. On v1, socket buffers count too. */
   takePeakBytes(member: string): number {
     const bytes = this.#statusBytes(member, 'VmHWM') - this.#statusBytes(member, 'RssFile');
     writeFileSync(`/proc/${this.#pidOf(member)}/clear_refs`, '5');
-    return bytes;
+    const peakKib = this.#watchers.get(member)?.peakKib;
+    return Math.max(bytes, peakKib === undefined ? 0 : 1024 * Atomics.exchange(peakKib, 0, 0));
   }
 
   /** The member's current resident memory, in bytes, without the program files that it maps. */
@@ -78,6 +95,7 @@ export class MemoryCgroups {
 
   /** The members must have ended. */
   remove(): void {
+    for (const { worker } of this.#watchers.values()) void worker.terminate();
     for (const directory of [...this.#members, this.#directory]) rmdirSync(directory);
   }
 }

@@ -118,7 +118,7 @@ export const METRICS = {
   },
   clientMemoryLimitBytes: {
     type: 'gauge',
-    help: 'Current limit of client_memory_bytes; it is higher while the keyspace is not full. 0: none.',
+    help: 'Current limit of client_memory_bytes; it follows the free memory of the container. 0: none.',
   },
   forwardedConnections: {
     type: 'gauge',

@@ -94,6 +94,8 @@ export interface Stream {
   /** Closes at once and discards the pending bytes. Only `closed` follows. */
   destroy(): void;
   setKeepAlive(seconds: number): void;
+  /** Limits each of the socket's two kernel buffers; 0 lets the kernel size them. Absent if the stream cannot. */
+  limitBuffers?(bytes: number): void;
 }
 
 /**
@@ -129,6 +131,8 @@ export interface Dialer {
 export interface ListenOptions extends Endpoint {
   readonly backlog: number;
   readonly reusePort: boolean;
+  /** The largest TCP segment of accepted connections, on the native path. If it is 0 or absent, the network decides. */
+  readonly segmentBytes?: number;
 }
 
 /** A listening socket. It accepts at most one connection in each event-loop iteration. */

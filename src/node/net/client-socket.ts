@@ -14,6 +14,8 @@ export interface HeldConnection extends ClientConnection {
   follow(handler: ClientHandler, onDismissed: () => void): void;
   /** Half-closes the connection: sending ends, but input is still received. */
   finish(): void;
+  /** See `Stream.limitBuffers`. */
+  limitBuffers(bytes: number): void;
   /** Called when the listener closes. */
   dismiss(): void;
 }

@@ -21,6 +21,8 @@ export interface ListenerOptions {
   readonly port: number;
   /** The number of listening sockets, at least 1. Only one is opened if the system does not support port sharing. */
   readonly width: number;
+  /** See `ListenOptions.segmentBytes`. */
+  readonly segmentBytes?: number;
 }
 
 export class Listener {
@@ -66,7 +68,7 @@ export class Listener {
 
   #listen(host: string, port: number, reusePort: boolean): Promise<ListeningSocket> {
     return this.#options.transport.listen(
-      { host, port, backlog: BACKLOG, reusePort },
+      { host, port, backlog: BACKLOG, reusePort, segmentBytes: this.#options.segmentBytes ?? 0 },
       this.#accept,
     );
   }

@@ -143,10 +143,6 @@ class ProxiedConnection implements UpstreamConnection {
     this.#events = events;
   }
 
-  get receivedBytes(): number {
-    return this.#stats.inputBytes;
-  }
-
   get fixedBytes(): number {
     return proxyStreamBytes(this.isTunneled);
   }

@@ -44,7 +44,7 @@ import type { MemberOptions, ProcessInfo } from '#node/shard/options.ts';
 import { PEER_FRAME_SNAPSHOT } from '#node/shard/ports.ts';
 import { Ownership } from '#node/shard/slots/ownership.ts';
 import { ExternalPort } from './external-port.ts';
-import { GcMonitor } from './gc-monitor.ts';
+import { GcMonitor } from './memory/gc-monitor.ts';
 import { InitialSnapshotFiles } from './initial-snapshot.ts';
 import { createIoThreadPool } from './io-thread-pool.ts';
 import { Loop } from './loop.ts';
@@ -396,6 +396,7 @@ export class Node implements AdminNode {
         clientAuth: options.clientAuth,
         maxConnections: options.maxConnections,
         hasMemoryFor: (bytes) => member.host.clientMemory.hasCapacityFor(bytes),
+        socketBudgetBytes: () => member.host.budget.clientBytes / 2,
         keepAliveSeconds: () => member.host.settings.number('tcp-keepalive'),
         ioThreads: createIoThreadPool(options, this.#transport, this.#clientTls, this.#logger),
       },
@@ -432,11 +433,11 @@ export class Node implements AdminNode {
         this.#sentinel?.tick();
         if (raft.leaderId !== '') this.#storage.reclaimSpace(nowMs);
         const { clientMemory } = host;
-        clientMemory.measureFreeBytes ??= () => {
-          garbage.check(clock.monotonicMs(), clientMemory.fixedBytes, clientMemory.isStarved);
-          return garbage.freeBytes;
+        clientMemory.measureContainer ??= (isNeeded) => {
+          garbage.check(clock.monotonicMs(), clientMemory.fixedBytes, isNeeded);
+          return garbage;
         };
-        clientMemory.freeBytes = clientMemory.measureFreeBytes();
+        clientMemory.container = clientMemory.measureContainer(false);
       },
       // Publish immediately, because clients of imported slots wait at the source shard until it learns the new owner.
       slotsChanged: ({ raft }) => this.#peers.publish(raft, clock.monotonicMs()),

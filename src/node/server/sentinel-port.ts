@@ -89,6 +89,7 @@ export class SentinelPort {
         clientAuth: options.clientAuth,
         maxConnections: Math.min(MAX_CONNECTIONS, options.maxConnections),
         hasMemoryFor: (bytes) => clientMemory.hasCapacityFor(bytes),
+        socketBudgetBytes: () => 0,
         keepAliveSeconds: () => member.host.settings.number('tcp-keepalive'),
       },
       this.#sentinel,

@@ -27,8 +27,6 @@ export interface UnitHost
   readonly pushes: Pushes;
 }
 
-const MINUS = 0x2d;
-
 export class ExecutionUnit {
   /** The unit reads the whole keyspace, so its reply waits for the newest batch. */
   readsWhole = false;
@@ -41,7 +39,6 @@ export class ExecutionUnit {
   readonly #keyspace: Keyspace;
   /** The length of the recorded effects when the unit began. */
   #effectsBefore = 0;
-  #isDiscarded = false;
   /** The start of the unit, if its command has `needsSavepoint`. */
   readonly #savepoint: Savepoint;
 
@@ -56,7 +53,6 @@ export class ExecutionUnit {
   begin(entry: CommandEntry): void {
     this.readsWhole = entry.readsWhole;
     this.#timeMicros = null;
-    this.#isDiscarded = false;
     if (this.timeIsOld) this.#host.refreshTime();
     this.timeIsOld = false;
     this.#host.beginUnit();
@@ -79,7 +75,7 @@ export class ExecutionUnit {
   }
 
   /**
-   * Completes the reply at offset `from` after a command has run or been retried; a blocked or parked one has no reply yet.
+   * Completes the reply at offset `from` after a command has run or been retried; a blocked one has no reply yet.
    * Returns the batch that the reply waits for.
    */
   finishReply(session: Session, entry: CommandEntry, from: number): number {
@@ -95,22 +91,8 @@ export class ExecutionUnit {
       : this.#ownWrites(session, entry);
     if (this.#host.pushes.undecided) this.#decidePushes(session, awaited);
     if (output.writer.overflowed) session.overflow(from, awaited, this.#hasWritten(entry));
-    else if (session.blockedCommand === null && !session.parked) output.finish(from, awaited);
+    else if (session.blockedCommand === null) output.finish(from, awaited);
     return awaited;
-  }
-
-  /**
-   * Ends a unit that has exceeded a limit as if it had not run, and deletes its reply at offset `from`. Returns false if
-   * the unit has an effect that stays, or has overcome the error.
-   */
-  withdraw({ output: { writer } }: Session, entry: CommandEntry, from: number): boolean {
-    if (entry.needsSavepoint && writer.overflowed && this.#savepoint.canRollBack) this.rollBack();
-    const hasFailed = writer.overflowed || (writer.length > from && writer.bytes[from] === MINUS);
-    if (!hasFailed || this.#isDiscarded || this.#hasWritten(entry) || this.#host.pushes.undecided)
-      return false;
-    writer.overflowed = false;
-    writer.truncate(from);
-    return true;
   }
 
   /** Reverts a unit whose command has `needsSavepoint`, and drops its pushes. */
@@ -122,7 +104,6 @@ export class ExecutionUnit {
 
   /** Drops the unit's effects and pushes. The host then reloads the keyspace, which still has the changes. */
   discard(): void {
-    this.#isDiscarded = true;
     this.#keyspace.effects.length = this.#effectsBefore;
     this.#host.pushes.cancel(0);
     this.#host.reloadKeyspace();

@@ -28,7 +28,6 @@ import { admitCapturedKeys } from './admission/captured-keys.ts';
 import { ColdKeys } from './admission/cold-keys.ts';
 import { Waker, type WakerHost } from './blocking/waker.ts';
 import { admitKeys } from './checks.ts';
-import { isRepeatable } from './connection/reply-retries.ts';
 import { ExecutionUnit, type UnitHost } from './execution-unit.ts';
 import type { Scheduler, ShardState, UnitBoundaries } from './host.ts';
 import type { Monitors } from './push/monitors.ts';
@@ -113,8 +112,6 @@ export class Runner implements CommandContext {
   /** The arguments as the client sent them, while {@link args} has the stored key names. */
   #given: Arguments | null = null;
   #slowMsSinceTick = 0;
-  /** EXEC has left its transaction open for {@link #retryLater}. */
-  #keptTransaction = false;
 
   constructor(host: RunnerHost) {
     this.#host = host;
@@ -181,7 +178,6 @@ export class Runner implements CommandContext {
     const touches = entry.touchesKeyspace;
     if (this.scripts.failedRollback !== null)
       this.#discardUnit(entry, from, this.scripts.failedRollback);
-    if (this.#host.clientMemory.retries.expectsMemory) this.#retryLater(session, entry, args, from);
     if (session.blockedCommand !== null) waker.add(session, entry, session.blockedCommand);
     const awaited = this.#unit.finishReply(session, entry, from);
     if (waker.hasInterrupted) {
@@ -198,26 +194,6 @@ export class Runner implements CommandContext {
     if (!needsNextBatch) return;
     waker.serve();
     this.switchTo(session, args);
-  }
-
-  /** Parks the command if it has failed only for lack of free memory, and has changed nothing. */
-  #retryLater(session: Session, entry: CommandEntry, args: Arguments, from: number): void {
-    const { retries } = this.#host.clientMemory;
-    const repeats = this.#keptTransaction || (entry.touchesKeyspace && isRepeatable(entry));
-    if (repeats && this.#mayRetry(session) && this.#unit.withdraw(session, entry, from)) {
-      session.park(entry, args);
-      retries.add(session);
-    } else if (this.#keptTransaction) {
-      session.transaction.close();
-    }
-    this.#keptTransaction = false;
-  }
-
-  /** A second run would not be tracked like the first, which has used up CLIENT CACHING. */
-  #mayRetry({ closing, ended, parkedAtMs, tracking }: Session): boolean {
-    const { clientMemory, turnMs } = this.#host;
-    if (closing || ended || (tracking !== null && tracking.mode.reads !== 'all')) return false;
-    return this.reply.exceedsBudget && clientMemory.retries.mayWait(parkedAtMs, turnMs);
   }
 
   /**
@@ -263,8 +239,6 @@ export class Runner implements CommandContext {
     this.#finish(session, entry, args, from);
     if (session.ended) return;
     this.#host.awaitTurn(session);
-    if (session.parked) return;
-    session.parkedAtMs = 0;
     this.#host.resumeLater(session);
   }
 
@@ -351,7 +325,6 @@ export class Runner implements CommandContext {
       return;
     }
     const modified = transaction.anyModified(this.keyspace);
-    const { isWatching } = transaction;
     session.unwatch();
     if (modified) {
       reply.nullArray();
@@ -378,9 +351,7 @@ export class Runner implements CommandContext {
       break;
     }
     this.args = args;
-    // A second run would have no watched keys.
-    this.#keptTransaction = !isWatching && this.#mayRetry(session) && transaction.isRepeatable;
-    if (!this.#keptTransaction) transaction.close();
+    transaction.close();
   }
 
   /** Replaces the reply at `from` with the error at `errorAt`. Applications do not expect EXEC to run in part. */

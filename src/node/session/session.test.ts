@@ -131,16 +131,19 @@ test('W9: an overloaded host stops input, and buffered commands run later', () =
 
 test('W9: a client that does not read its replies runs no commands, and its input is bounded', () => {
   const host = new TestHost();
-  host.limits = { ...host.limits, queryBufferBytes: 1_000_000 };
+  const unsentBytes = host.limits.pendingReplyBytes + 1;
+  host.serving.budget = { ...host.serving.budget, clientBytes: unsentBytes + 1_000_000 };
+  host.serving.clientMemory.refresh();
   const client = host.connect();
-  client.connection.bufferedBytes = host.limits.pendingReplyBytes + 1;
-  for (let sent = 1; sent <= 5; sent++) {
+  client.connection.bufferedBytes = unsentBytes;
+  let sent = 0;
+  for (; !client.connection.paused && sent < 10; sent++)
     expect(client.send('set', 'k', 'x'.repeat(110_000))).toBe('');
-    expect(client.connection.paused).toBe(sent === 5);
-  }
+  expect(sent).toBeGreaterThan(2);
+  expect(sent).toBeLessThan(10);
   client.connection.bufferedBytes = 0;
   client.session.drained();
-  expect(client.connection.take()).toBe('+OK\r\n'.repeat(5));
+  expect(client.connection.take()).toBe('+OK\r\n'.repeat(sent));
   expect(client.connection.paused).toBe(false);
 });
 
@@ -153,7 +156,7 @@ test('a blocked client is read further, so that its disconnect is seen, unless c
   expect(client.connection.paused).toBe(false);
   host.serving.budget = { ...host.serving.budget, clientBytes: 200_000 };
   host.serving.clientMemory.refresh();
-  client.send('ping');
+  client.send('echo', 'x'.repeat(2_000_000));
   expect(client.connection.paused).toBe(true);
 });
 

@@ -71,7 +71,6 @@ const TIGHT_UNSENT_BYTES = 64 * 1024;
 const YIELD_MS = 50;
 /** The same after this many commands without a login, so that a flood from anonymous clients keeps iterations short. */
 const YIELD_ANONYMOUS_COMMANDS = 16;
-const TRAFFIC_MASK = 2 ** 30 - 1;
 
 export class Session extends ClientState<SessionHost> implements SessionPort, MemoryUser {
   /** The duration of the slow commands that have run since this session last yielded. */
@@ -85,7 +84,6 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   /** This session's share of the host's total of pending reply bytes. */
   countedBytes = 0;
   waitQueue: MemoryUser['waitQueue'] = null;
-  parkedAtMs = 0;
   /** See `ColdKeys`. */
   coldWait: ColdWait | null = null;
   readonly input: Input;
@@ -102,8 +100,6 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   /** The running commands did not arrive just now, but have waited in this session. */
   #isDelayed = false;
   #ended = false;
-  /** The bytes received and the reply bytes released, modulo 2^30. */
-  #trafficBytes = 0;
   /** The value of `lastWrite` when the client last had no unsent replies. */
   #answeredWrite = 0;
 
@@ -122,7 +118,6 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     if (this.#ended || this.closing) return;
     this.lastInputMs = this.host.turnMs;
     this.host.statistics.countInput(end - start);
-    this.#trafficBytes = (this.#trafficBytes + end - start) & TRAFFIC_MASK;
     this.#decoder.feed(bytes, start, end);
     if (!this.input.stopped) {
       this.#consume();
@@ -149,7 +144,6 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     this.#parkedIsDue = this.#mustStop();
     if (this.#parkedIsDue) return;
     this.input.stopped = false;
-    this.input.borrowsMemory = false;
     this.#isDelayed = true;
     this.#consume();
     this.#isDelayed = false;
@@ -163,9 +157,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   release(batch: number): void {
     if (this.#ended) return;
     const { output } = this;
-    const releasedBytes = output.release(batch, this.connection);
-    this.host.statistics.countOutput(releasedBytes);
-    this.#trafficBytes = (this.#trafficBytes + releasedBytes) & TRAFFIC_MASK;
+    this.host.statistics.countOutput(output.release(batch, this.connection));
     this.memory.measure();
     if (this.closing && output.empty) {
       this.connection.close();
@@ -231,7 +223,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
 
   /** No event reports that the limit on unsent output has risen, so the host must check again now and then. */
   recheckOutput(): void {
-    if (this.input.paused && this.connection.bufferedBytes > 0) this.host.awaitTurn(this);
+    if (this.input.stopped && this.connection.bufferedBytes > 0) this.host.awaitTurn(this);
   }
 
   /** The session has state that cannot survive a step-down: pending replies, MULTI or WATCH (W6). */
@@ -300,19 +292,19 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     return this.#decoder.memoryBytes + this.transaction.bytes + parkedBytes + socketBytes;
   }
 
-  get progressBytes(): number {
-    return this.#trafficBytes - this.connection.bufferedBytes;
-  }
-
   get holdup(): Holdup {
     if (this.authRequired) return 'anonymous';
     const { input } = this;
-    if (this.connection.bufferedBytes > 0)
-      return this.lastWrite === this.#answeredWrite ? 'client' : 'writeReply';
+    if (this.connection.bufferedBytes > 0) return 'client';
     if (this.hasPending || this.pushes?.empty === false) return 'member';
     return (input.stopped || input.awaitsMemory) && this.blockedEntry === null
       ? 'member'
       : 'client';
+  }
+
+  get awaitsWrite(): boolean {
+    const hasReplies = this.hasPending || this.connection.bufferedBytes > 0;
+    return hasReplies && this.lastWrite !== this.#answeredWrite;
   }
 
   get unreadPushBytes(): number {
@@ -356,7 +348,6 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
    */
   park(entry: CommandEntry, args: Arguments): Arguments {
     this.#parkedEntry = entry;
-    this.parkedAtMs ||= this.host.turnMs;
     // The arguments of a command that was parked before are already a copy.
     this.#parkedArgs = args === this.#decoder.args ? args.copy() : args;
     this.input.stop();
@@ -484,11 +475,10 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     if (output.bytesSoFar + this.connection.bufferedBytes > host.limits.maxUnreadBytes)
       this.cutOff();
     else host.awaitTurn(this);
-    // EXEC will fail. If the queue were kept, it would make each later command wait for memory again.
-    const dropsQueue =
-      decoder.isSkipping || (this.transaction.broken && host.clientMemory.isInputTight);
+    // EXEC will fail. If the queue were kept, each later command would be refused for its size too.
+    const dropsQueue = decoder.isSkipping || (this.transaction.broken && host.clientMemory.isTight);
     if (dropsQueue && this.transaction.open) this.transaction.abort();
-    if (host.clientMemory.isInputTight) decoder.trim(0);
+    if (host.clientMemory.isTight) decoder.trim(0);
     else if (this.input.stopped) decoder.trim();
     this.memory.measure();
     if (!this.parked) this.input.admitRequest(this.memory, this.transaction.bytes);
@@ -507,7 +497,6 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     }
     admitKnown(this, this.host, entry, args);
     if (!this.input.stopped) this.host.waits.delete(this);
-    if (!this.parked && !this.inLongScript) this.parkedAtMs = 0;
   }
 
   /** The host has not resumed the parked command yet. */

@@ -7,7 +7,6 @@ import { storedNameIn, clientNameStart, physicalDbOfKey } from '#storage/keyspac
 import { COMPACT_LEVEL } from '#storage/keyspace/effects/effects.ts';
 import type { Keyspace, WatchToken } from '#storage/keyspace/keyspace.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
-import { isRepeatable } from './connection/reply-retries.ts';
 
 /** The cost of a queued argument besides its bytes: its position here, and its overhead once it is stored. */
 const ARGUMENT_BYTES = 24;
@@ -82,11 +81,6 @@ export class Transaction {
   /** A queued command reads or changes the keyspace. */
   get touchesKeyspace(): boolean {
     return this.entries.some((entry) => entry.touchesKeyspace);
-  }
-
-  /** The queue can run again after a rollback. */
-  get isRepeatable(): boolean {
-    return this.entries.every(isRepeatable);
   }
 
   /** The arguments of the queued command with this index. They are valid until the next call. */

@@ -135,7 +135,6 @@ export interface UpstreamConnection {
    * events, and reading from the client resumes.
    */
   take(first: Uint8Array<ArrayBuffer>): void;
-  readonly receivedBytes: number;
   /** The memory of the idle connection. */
   readonly fixedBytes: number;
   /** The memory of the client's input that the other member has not taken yet. */

@@ -25,7 +25,7 @@ test('a default member has the same limits with and without a cgroup', () => {
     replyBytes: 48 * MIB,
     writeBytes: 40 * MIB,
     overshootBytes: 33 * MIB,
-    clientBytes: 80 * MIB,
+    clientBytes: 128 * MIB,
     trackingBytes: 16 * MIB,
   });
   expect(affordableIoThreads(options)).toBe(0);

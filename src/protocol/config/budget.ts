@@ -32,6 +32,9 @@ export const REDIS_REQUEST_BYTES = GIB;
 /** Space in a request for the command name, the key and the options that accompany the largest value. */
 const REQUEST_MARGIN_BYTES = MIB;
 
+/** The smallest limit on each of a client socket's two kernel buffers. */
+export const MIN_SOCKET_BYTES = 16 * 1024;
+
 /** The tier file holds at most this multiple of `maxmemory`. The excess is garbage that waits for compaction. */
 export const TIER_FILE_RATIO = 1.5;
 
@@ -53,7 +56,7 @@ export interface MemoryBudget {
   readonly writeBytes: number;
   /** How far one command, transaction or script may exceed `maxmemory`. */
   readonly overshootBytes: number;
-  /** The base of the limits on all client connections together (`session/connection/client-memory.ts`). */
+  /** The limit on all client connections together with a full keyspace (`session/connection/client-memory.ts`). */
   readonly clientBytes: number;
   /** The table of keys that client-side caches have read. It counts toward {@link clientBytes}. */
   readonly trackingBytes: number;
@@ -154,7 +157,7 @@ export function budgetOf(
     replyBytes: Math.min(GIB, Math.floor(largest * 1.5)),
     writeBytes: Math.min(GIB, Math.floor(largest * 1.25)),
     overshootBytes: derived + REQUEST_MARGIN_BYTES,
-    clientBytes: Math.floor(largest * 2.5),
+    clientBytes: Math.floor(largest * 4),
     trackingBytes: Math.floor(spare / 8),
   };
 }

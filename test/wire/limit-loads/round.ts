@@ -1,4 +1,4 @@
-/** Runs one load in a random form, and checks the rules L1 to L8 of docs/internals/sessions.md. */
+/** Runs one load in a random form, and checks the rules for limits and client memory in docs/internals/sessions.md. */
 import { expect } from 'vitest';
 import type { Prng } from '#base/prng.ts';
 import type { RawClient } from '../raw-client.ts';
@@ -92,12 +92,12 @@ export async function runRound(shard: Shard, load: Load, plan: Plan): Promise<st
     errors.filter((error) => !LIMIT_ERROR.test(error)),
     'L1: errors name a limit',
   ).toEqual([]);
-  expect(fits && plan.scale < 1 ? errors : [], 'L2: a load that fits succeeds').toEqual([]);
+  expect(fits && plan.scale < 1 ? errors : [], 'M4: a load that fits succeeds').toEqual([]);
   const closed = outcomes.filter(({ isClosed }) => isClosed).length;
   // Garbage can distort either measurement, so the larger one counts.
   const spareBytes = Math.max(freeBeforeBytes, shard.freeBytes()) - REPLY_RESERVE_BYTES;
   if (!mayDeadlock(plan, spareBytes))
-    expect(closed, 'L3: no client with progress is closed').toBe(0);
+    expect(closed, 'M3: no client with progress is closed').toBe(0);
   await checkData(observer, load, plan, outcomes, jobs);
   const evictedNow = await infoOf(observer, 'stats', 'evicted_keys');
   expect(fits ? evictedNow - evicted : 0, 'L7: only live data evicts').toBe(0);
@@ -110,7 +110,7 @@ export async function runRound(shard: Shard, load: Load, plan: Plan): Promise<st
 }
 
 /**
- * A client that writes more than the member can hold, and reads nothing meanwhile, makes no progress (L4). The member
+ * A client that writes more than the member can hold, and reads nothing meanwhile, makes no progress. The member
  * always holds half of a limit, and holds twice the limit if that fits into `spareBytes`.
  */
 function mayDeadlock({ reader, form, scale, size, clients }: Plan, spareBytes: number): boolean {
@@ -145,7 +145,7 @@ async function checkData(
   jobs: string[],
 ) {
   const rest = await run(observer.socket, [['LRANGE', 'queue', 0, -1]]);
-  expect([rest.isClosed, ...rest.errors], 'L3: an idle client is served').toEqual([false]);
+  expect([rest.isClosed, ...rest.errors], 'M3: an idle client is served').toEqual([false]);
   const found = [...outcomes, rest].flatMap((outcome) => outcome.jobs);
   const unread = outcomes.filter((outcome) => outcome.isClosed && outcome.jobs.length === 0).length;
   expect(new Set(found).size, 'no job is delivered twice').toBe(found.length);

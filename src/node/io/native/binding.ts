@@ -55,7 +55,13 @@ export interface Binding {
     verifyMode: number,
   ): TlsContext;
   /** Returns a handle. */
-  listen(ip: string, port: number, backlog: number, reusePort: boolean): number;
+  listen(
+    ip: string,
+    port: number,
+    backlog: number,
+    reusePort: boolean,
+    segmentBytes: number,
+  ): number;
   /** Returns a descriptor, which any thread can pass to `adopt` or `discard`. */
   accept(handle: number): number;
   discard(fd: number): void;
@@ -64,6 +70,8 @@ export interface Binding {
   /** Returns a handle. */
   connect(ip: string, port: number, context: TlsContext | null, readBudget: number): number;
   keepAlive(handle: number, seconds: number): void;
+  /** See `Stream.limitBuffers`. */
+  limitBuffers(handle: number, bytes: number): void;
   /**
    * Returns ALL_SENT, SOCKET_FAILED, or, if the socket is blocked, the index of the first byte that must be offered
    * again after the `writable` event. That index can be `end`, because the module keeps bytes that it has encrypted.

@@ -59,6 +59,8 @@ export class NativeStream implements Stream, EventTarget {
   #unsentBytes = 0;
   /** The part of the write that blocked which the kernel took. */
   #takenBytes = 0;
+  /** The most that the kernel queues for this socket. */
+  #kernelLimitBytes = MAX_BUFFER_BYTES;
   #waiters: Waiter[] = [];
 
   /** Takes over an established socket. */
@@ -92,7 +94,7 @@ export class NativeStream implements Stream, EventTarget {
 
   get memoryBytes(): number {
     if (this.#backlog === null) return 0;
-    const kernelBytes = FULL_BUFFER_BYTES + Math.min(this.#takenBytes, MAX_BUFFER_BYTES);
+    const kernelBytes = Math.min(FULL_BUFFER_BYTES + this.#takenBytes, this.#kernelLimitBytes);
     return this.#backlog.memoryBytes + this.#unsentBytes + kernelBytes;
   }
 
@@ -146,6 +148,11 @@ export class NativeStream implements Stream, EventTarget {
 
   setKeepAlive(seconds: number): void {
     if (this.#output !== 'closed') this.#binding.keepAlive(this.handle, seconds);
+  }
+
+  limitBuffers(bytes: number): void {
+    this.#kernelLimitBytes = bytes || MAX_BUFFER_BYTES;
+    if (this.#output !== 'closed') this.#binding.limitBuffers(this.handle, bytes);
   }
 
   /** @internal called by the module. */

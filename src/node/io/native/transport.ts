@@ -47,14 +47,15 @@ export class NativeTransport implements Transport {
   }
 
   async listen(
-    { host, port, backlog, reusePort }: ListenOptions,
+    { host, port, backlog, reusePort, segmentBytes = 0 }: ListenOptions,
     accept: (socket: AcceptedSocket) => void,
   ): Promise<ListeningSocket> {
     const binding = this.#binding;
     const ip = host === '' || isIP(host) !== 0 ? host : (await lookup(host)).address;
-    let handle = binding.listen(ip || '::', port, backlog, reusePort);
+    let handle = binding.listen(ip || '::', port, backlog, reusePort, segmentBytes);
     // The kernel may have no IPv6.
-    if (handle < 0 && ip === '') handle = binding.listen('0.0.0.0', port, backlog, reusePort);
+    if (handle < 0 && ip === '')
+      handle = binding.listen('0.0.0.0', port, backlog, reusePort, segmentBytes);
     if (handle < 0) throw systemError(handle, 'listen', `${host}:${port}`);
     this.#module.watch({
       handle,

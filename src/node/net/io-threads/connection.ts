@@ -1,9 +1,20 @@
 /** Represents, on the command thread, a client connection whose socket is owned by an I/O thread. */
+import { utf8 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import type { HeldConnection } from '#node/net/client-socket.ts';
 import type { ConnectionIdentity } from '#node/net/connection.ts';
 import type { ClientHandler } from '#node/shard/ports.ts';
-import { ASK, BYTES, CLOSE, DESTROY, FINISH, type Opened, PAUSE, RESUME } from './messages.ts';
+import {
+  ASK,
+  BYTES,
+  CLOSE,
+  DESTROY,
+  FINISH,
+  LIMIT,
+  type Opened,
+  PAUSE,
+  RESUME,
+} from './messages.ts';
 import { hasPeerClosed } from '#node/io/paths.ts';
 
 /**
@@ -128,6 +139,11 @@ export class IoThreadConnection implements HeldConnection {
 
   resume(): void {
     if (this.#state === 'open') this.#postControl(RESUME);
+  }
+
+  limitBuffers(bytes: number): void {
+    const size = utf8(String(bytes));
+    if (this.#state === 'open') this.#post(LIMIT, size, 0, size.length);
   }
 
   // Events from the I/O thread.

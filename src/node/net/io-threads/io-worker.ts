@@ -3,7 +3,7 @@
  * handshakes, without interpreting the bytes.
  */
 import { parentPort, workerData } from 'node:worker_threads';
-import { utf8 } from '#base/bytes.ts';
+import { text, utf8 } from '#base/bytes.ts';
 import { invariant } from '#base/invariant.ts';
 import { afterInput } from '#node/io/callback-tasks.ts';
 import { transportOf } from '#node/io/paths.ts';
@@ -22,6 +22,7 @@ import {
   GONE,
   OPENED,
   type Opened,
+  LIMIT,
   PAUSE,
   type IoThreadData,
   RESUME,
@@ -117,6 +118,7 @@ const command = {
     else if (kind === ASK) connection.afterSent(() => post(key, TAKEN));
     else if (kind === PAUSE) connection.pause();
     else if (kind === RESUME) connection.resume();
+    else if (kind === LIMIT) connection.limitBuffers(Number(text(bytes, start, end)));
     else if (kind === FINISH) connection.finish();
     else if (kind === CLOSE) connection.close();
     else {

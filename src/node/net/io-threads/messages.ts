@@ -27,6 +27,8 @@ export const RESUME = 8;
 export const FINISH = 9;
 export const CLOSE = 10;
 export const DESTROY = 11;
+/** The payload is the size for `Stream.limitBuffers` as text. */
+export const LIMIT = 12;
 
 export interface Opened {
   readonly remoteAddress: string;

@@ -33,20 +33,17 @@ import {
   type RejectionHost,
 } from './rejections.ts';
 import { checkCommand, checkForm, errorOfFault, findCommand } from './rules.ts';
-import { awaitsWoken, type WokenHost } from './woken-first.ts';
 import type { Waiter } from '#node/session/connection/waits.ts';
-import { MAX_STARVED_MS } from '#node/session/connection/request-queue.ts';
+import { MIN_BUFFER_BYTES } from '#node/session/connection/client-memory.ts';
 
-/** Less input than this cannot contain a request that has to wait for memory. */
-const LARGE_INPUT_BYTES = 4 * 1024 * 1024;
 /** The interpreter makes one more copy of a script's arguments. */
 const SCRIPT_FACTOR = 4 / 3;
+/** A smaller request always gets the memory to run. */
+const LARGE_INPUT_BYTES = MIN_BUFFER_BYTES / SCRIPT_FACTOR;
 
 /** A session whose command can be parked until the host lets it run. */
 interface Client extends ClientState, Waiter {
   readonly memory: { readonly inputBytes: number };
-  /** The monotonic time at which the current command was first parked; 0 if it was not. */
-  readonly parkedAtMs: number;
   readonly input: {
     readonly decoder: { readonly requestBytes: number; limitError(tooBig: string): string };
     stop(): void;
@@ -74,7 +71,7 @@ export interface AdmissionHost<S>
       | 'turnMs'
       | 'waits'
     > {
-  readonly runner: WokenHost['runner'] & {
+  readonly runner: {
     readonly scripts: {
       readonly isLong: boolean;
       readonly busyError: string;
@@ -211,6 +208,23 @@ function awaitsTurn<S extends Client>(
   return true;
 }
 
+/**
+ * While woken commands are due, no other command changes the keyspace, so none can take their data. They usually run
+ * inside the unit that woke them, but stay due if they are too many or client memory is full.
+ */
+function awaitsWoken<S extends Client>(
+  { transaction }: S,
+  { gate, keyspace, node }: AdmissionHost<S>,
+  entry: CommandEntry,
+  args: Arguments,
+): boolean {
+  if (keyspace.firstChanged() === undefined || !gate.allows('blockedCommands')) return false;
+  const writes = (one: CommandEntry, given: Arguments): boolean =>
+    one.isWrite || (one.callsOthers && mayChange(node, one, given));
+  if (!entry.isExec) return writes(entry, args);
+  return transaction.entries.some((one, at) => writes(one, transaction.argsAt(at)));
+}
+
 /** Runs the command, unless it lacks memory, its client has left, or its cold keys must be loaded first. */
 function start<S extends Client>(
   session: S,
@@ -220,7 +234,7 @@ function start<S extends Client>(
 ): void {
   const { runner } = host;
   if (session.memory.inputBytes > LARGE_INPUT_BYTES && lacksMemory(session, host, entry, args)) {
-    awaitMemory(session, host, entry, args);
+    refuse(session, host, entry, ERRORS.noMemoryForRequest);
   } else if (entry.isBlockingWrite && session.hasAbandoned(entry, args)) {
     refuse(session, host, entry, ERRORS.unblockedByClose);
   } else {
@@ -241,21 +255,7 @@ function lacksMemory<S extends Client>(
   if (bytes <= LARGE_INPUT_BYTES) return false;
   clientMemory.measure();
   const runsScript = entry.isExec ? transaction.mayReplicate : entry.callsOthers;
-  return bytes * (runsScript ? SCRIPT_FACTOR : 1) > clientMemory.affordableRequestBytes;
-}
-
-function awaitMemory<S extends Client>(
-  session: S,
-  host: AdmissionHost<S>,
-  entry: CommandEntry,
-  args: Arguments,
-): void {
-  if (session.parkedAtMs > 0 && host.turnMs - session.parkedAtMs >= MAX_STARVED_MS) {
-    refuse(session, host, entry, ERRORS.noMemoryForRequest);
-    return;
-  }
-  host.waits.add(session, 'memory');
-  session.park(entry, args);
+  return !clientMemory.affordsRequest(bytes * (runsScript ? SCRIPT_FACTOR : 1));
 }
 
 /**

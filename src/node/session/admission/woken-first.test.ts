@@ -110,9 +110,7 @@ function overloadedByReaders(): { host: TestHost; readers: TestClient[] } {
 
 test.for([
   'XLEN s',
-  'SET other 1',
-  'SELECT 1, DEL s',
-  'MULTI, XLEN s, INCR other, EXEC',
+  'MULTI, XLEN s, GET other, EXEC',
   'EVAL_RO return(1) 0',
   'PUBLISH channel message',
 ])('%s does not wait for all woken commands', (commands) => {
@@ -125,7 +123,7 @@ test.for([
   expect([held.connection.take(), readers.at(-1)?.session.blocked]).toEqual(['', true]);
 });
 
-test('later writes queue behind FLUSHALL, and both run when the woken clients have left', () => {
+test('all writes wait, and run in order when the woken clients have left', () => {
   const { host, readers } = overloadedByReaders();
   const [first, second] = [host.connect(), host.connect()];
   pipeline(first, 'FLUSHALL');
@@ -135,11 +133,6 @@ test('later writes queue behind FLUSHALL, and both run when the woken clients ha
   for (const { handler } of readers) handler.closed();
   host.turn();
   expect([first.connection.take(), second.connection.take()]).toEqual(['+OK\r\n', ':1\r\n']);
-  const last = Array.from({ length: 100 }, () => blocked(host, 'XREAD BLOCK 0 STREAMS s $'));
-  pipeline(first, `XADD s * field ${ENTRY}`);
-  pipeline(second, 'INCR n');
-  readAll(host, last);
-  expect([second.connection.take(), last.at(-1)?.session.blocked]).toEqual([':2\r\n', true]);
 });
 
 test.for(['client memory', 'CLIENT PAUSE'])(

@@ -187,6 +187,7 @@ test('XREADGROUP stays blocked for its redirect after its stream has migrated to
   const slot = slotOfKey(Buffer.from('s'), 0, 1);
   host.refusals.set(slot, { kind: 'park' });
   host.keyspace.dropSlots(slot, slot);
+  host.turn();
   expect(writer.send('set', 'other', 'v')).toBe('+OK\r\n');
   expect(reader.connection.take()).toBe('');
 });

@@ -44,8 +44,6 @@ interface WakerRunner extends CommandContext {
 }
 
 export class Waker {
-  /** No write may start until all woken commands have run. See `../admission/woken-first.ts`. */
-  holdsAllWrites = false;
   readonly #host: WakerHost;
   readonly #runner: WakerRunner;
   readonly #unit: ExecutionUnit;
@@ -215,7 +213,6 @@ export class Waker {
       );
     }
     this.#host.keyspace.deferChanged();
-    this.holdsAllWrites &&= this.#host.keyspace.awaitedHaveChanged;
   }
 
   #typeOf(key: Uint8Array, length: number): KeyType {

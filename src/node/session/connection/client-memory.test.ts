@@ -1,19 +1,19 @@
 /** The account of client memory, with real sessions. */
 import { expect, test } from 'vitest';
 import { SEED } from '#base/testing/seeds.ts';
-import { request, type TestClient, TestHost } from '#node/session/testing/host.ts';
+import { CLOSED_DEFAULT, request, type TestClient, TestHost } from '#node/session/testing/host.ts';
 import { Prng } from '#base/prng.ts';
 import { evictionRules } from '#node/shard/eviction.ts';
 
 const KIB = 1024;
 const MIB = KIB * KIB;
 
-/** Buffers may take 800 KiB, and grow by 250 KiB while no commands run. */
-function smallHost(): TestHost {
-  const host = new TestHost();
+/** Buffers may take 800 KiB less 6 KiB for each connection, and grow by 100 KiB while no commands run. */
+function smallHost(...users: ConstructorParameters<typeof TestHost>): TestHost {
+  const host = new TestHost(...users);
   host.serving.budget = {
     ...host.serving.budget,
-    clientBytes: 1000 * KIB,
+    clientBytes: 800 * KIB,
     replyBytes: 400 * KIB,
   };
   host.serving.clientMemory.refresh();
@@ -39,39 +39,65 @@ test('above the limit commands wait, and run when a client has read its replies'
   expect(host.serving.clientMemory.evictedCount).toBe(0);
 });
 
-test.each([0, 50, 100, 190])(
-  'large requests take turns before they occupy the %i MiB that keys may still take',
-  (unusedMib) => {
-    const host = new TestHost();
-    const { clientMemory, settings } = host.serving;
-    host.serving.budget = { ...host.serving.budget, clientBytes: 80 * MIB, replyBytes: 44 * MIB };
-    settings.residentLimitBytes = unusedMib * MIB;
-    // A full member would have 40 MiB beyond its reserve of two replies.
-    clientMemory.freeBytes = (40 + 88 + unusedMib) * MIB;
-    clientMemory.refresh();
-    slowReader(host, 19 * MIB);
-    expect(clientMemory.isInputTight).toBe(false);
-    slowReader(host, 2 * MIB);
-    expect([clientMemory.isInputTight, clientMemory.isOver]).toEqual([true, false]);
-  },
-);
+function setFree(host: TestHost, freeBytes: number, socketBytes = 0): void {
+  host.serving.clientMemory.container = { freeBytes, socketBytes };
+  host.serving.clientMemory.refresh();
+}
 
-test('a received request that waits for free memory asks for garbage collections', () => {
+test('the limit follows the free memory, and large requests take turns above half of it', () => {
   const host = new TestHost();
   const { clientMemory } = host.serving;
-  host.limits = { ...host.limits, queryBufferBytes: 20 * MIB };
-  const client = host.connect();
-  const bytes = request('SET', 'k', 'v'.repeat(12 * MIB));
-  client.raw(bytes.subarray(0, -1));
-  clientMemory.freeBytes = 50 * MIB;
-  client.raw(bytes.subarray(-1));
-  expect([client.session.parked, clientMemory.isStarved]).toEqual([true, true]);
-  clientMemory.freeBytes = 60 * MIB;
-  pass(host, 100);
-  expect([client.session.parked, clientMemory.isStarved]).toEqual([false, false]);
-  host.commit();
-  expect(client.connection.take()).toBe('+OK\r\n');
+  host.serving.budget = { ...host.serving.budget, clientBytes: 128 * MIB, replyBytes: 48 * MIB };
+  const limits = [1000, 100, 0].map((freeMib) => {
+    setFree(host, freeMib * MIB);
+    return clientMemory.limitBytes / MIB;
+  });
+  expect(limits).toEqual([128, 40, 8]);
+  setFree(host, 100 * MIB);
+  slowReader(host, 19 * MIB);
+  expect(clientMemory.isTight).toBe(false);
+  slowReader(host, 2 * MIB);
+  expect([clientMemory.isTight, clientMemory.isOver]).toEqual([true, false]);
 });
+
+test('a connection is refused unless the free memory can hold the receive buffers of all', () => {
+  const host = new TestHost();
+  const { clientMemory } = host.serving;
+  host.serving.budget = { ...host.serving.budget, clientBytes: 128 * MIB };
+  for (let count = 0; count < 2048; count++) host.connect();
+  const accepts = (freeMib: number, socketMib: number): boolean => {
+    setFree(host, freeMib * MIB, socketMib * MIB);
+    return clientMemory.hasCapacityFor(6 * KIB);
+  };
+  expect([accepts(53, 0), accepts(51, 0), accepts(21, 32), accepts(19, 99)]).toEqual([
+    true,
+    false,
+    true,
+    false,
+  ]);
+});
+
+test.each([
+  [60, '+OK'],
+  [50, '-OOM too little free memory'],
+])(
+  'a large request causes a garbage collection, and with %i MiB free gets %s',
+  (freeMib, reply) => {
+    const host = new TestHost();
+    const { clientMemory } = host.serving;
+    host.limits = { ...host.limits, queryBufferBytes: 20 * MIB };
+    const client = host.connect();
+    const bytes = request('SET', 'k', 'v'.repeat(12 * MIB));
+    client.raw(bytes.subarray(0, -1));
+    clientMemory.measureContainer = (isNeeded) => ({
+      freeBytes: isNeeded ? freeMib * MIB : 0,
+      socketBytes: 0,
+    });
+    client.raw(bytes.subarray(-1));
+    host.commit();
+    expect(client.connection.take()).toContain(reply);
+  },
+);
 
 function pass(host: TestHost, durationMs: number, step?: () => void): void {
   for (let left = durationMs; left > 0; left -= 10) {
@@ -82,13 +108,13 @@ function pass(host: TestHost, durationMs: number, step?: () => void): void {
   }
 }
 
-test('after two seconds the largest stalled client is closed, and counts until its socket is closed', () => {
+test('after three seconds the largest stalled client is closed, and counts until its socket is closed', () => {
   const host = smallHost();
   const { clientMemory } = host.serving;
-  const [small, large] = [slowReader(host, 400 * KIB), slowReader(host, 500 * KIB)];
-  pass(host, 2000);
+  const [small, large] = [slowReader(host, 350 * KIB), slowReader(host, 500 * KIB)];
+  pass(host, 2960);
   expect(large.connection.state).toBe('open');
-  pass(host, 40);
+  pass(host, 80);
   expect([small.connection.state, large.connection.state]).toEqual(['open', 'destroyed']);
   expect([clientMemory.evictedCount, clientMemory.isOver]).toEqual([1, true]);
   large.session.closed();
@@ -106,48 +132,77 @@ function readerOf(host: TestHost, command: string, bytes: number): TestClient {
   return client;
 }
 
-test.each(['GET', 'INCR'])(
-  'a slow reader of %s stays connected, and holds other commands for five seconds',
-  (command) => {
-    const host = smallHost();
-    host.serving.budget = { ...host.serving.budget, replyBytes: 4000 * KIB };
-    const other = host.connect();
-    other.send('SETRANGE', 'large', 3000 * KIB, 'v');
-    const reader = readerOf(host, command, 4000 * KIB);
-    const read = () => (reader.connection.bufferedBytes -= KIB);
-    other.raw(Buffer.concat([request('GETDEL', 'large'), request('INCR', 'n')]));
-    pass(host, 4900, read);
-    expect(other.connection.take()).toBe('');
-    pass(host, 200, read);
-    expect(other.connection.take()).toMatch(/^-ERR reply exceeds .*\r\n:1\r\n$/);
-    pass(host, 20_000, read);
-    expect([reader.connection.state, other.send('INCR', 'n')]).toEqual(['open', ':2\r\n']);
-    reader.session.closed();
-    pass(host, 20);
-    expect(other.send('GETDEL', 'large').length).toBeGreaterThan(3000 * KIB);
-  },
-);
-
-test('if slow readers fill the rationed memory too, only those without the reply of a write are closed', () => {
+test('the reader of a write is closed last, and only if commands still cannot run', () => {
   const host = smallHost();
-  const readers = [readerOf(host, 'INCR', 4000 * KIB)];
-  const read = () => readers.forEach(({ connection }) => void (connection.bufferedBytes -= KIB));
-  pass(host, 5100, read);
-  readers.push(readerOf(host, 'GET', 1500 * KIB));
-  pass(host, 8100, read);
-  expect(readers.map(({ connection }) => connection.state)).toEqual(['open', 'destroyed']);
+  const readers = [readerOf(host, 'INCR', 600 * KIB), readerOf(host, 'GET', 250 * KIB)];
+  const states = () => readers.map(({ connection }) => connection.state);
+  pass(host, 3100);
+  expect(states()).toEqual(['open', 'destroyed']);
+  readers[1].session.closed();
+  pass(host, 100);
+  readers.push(readerOf(host, 'INCR', 250 * KIB));
+  pass(host, 2900);
+  expect(states()).toEqual(['open', 'destroyed', 'open']);
+  pass(host, 200);
+  expect(states()).toEqual(['destroyed', 'destroyed', 'open']);
 });
 
-test('a stalled reader of the reply of a write has eight seconds, also after other evictions', () => {
+/** Clients that each ask for 100 KiB, which then stays in their sockets. */
+function crowd(host: TestHost, count: number): TestClient[] {
+  host.connect().send('SETRANGE', 'k', 100 * KIB, 'v');
+  return Array.from({ length: count }, () => {
+    const client = host.connect();
+    client.connection.send = (_, start, end) =>
+      void (client.connection.bufferedBytes += end - start);
+    client.send('GET', 'k');
+    return client;
+  });
+}
+
+test.each([
+  ['never read', 0],
+  ['read slowly', KIB / 2],
+])('a crowd of clients that %s delays another client by one timeout', (_, readBytes) => {
   const host = smallHost();
-  const stalled = slowReader(host, 900 * KIB);
-  pass(host, 2100);
-  stalled.session.closed();
-  const { connection } = readerOf(host, 'INCR', 900 * KIB);
-  pass(host, 7900);
-  expect([stalled.connection.state, connection.state]).toEqual(['destroyed', 'open']);
-  pass(host, 200);
-  expect(connection.state).toBe('destroyed');
+  const clients = crowd(host, 60);
+  const other = host.connect();
+  expect(other.send('PING')).toBe('');
+  pass(host, 3700, () => {
+    for (const { connection, session } of clients) {
+      if (connection.state === 'destroyed') session.closed();
+      if (connection.bufferedBytes === 0) continue;
+      connection.bufferedBytes = Math.max(0, connection.bufferedBytes - readBytes);
+      if (connection.bufferedBytes === 0) session.drained();
+    }
+  });
+  expect(other.connection.take()).toBe('+PONG\r\n');
+});
+
+test('clients that read in time stay connected, however long memory stays full', () => {
+  const host = smallHost();
+  const clients = crowd(host, 60);
+  let replies = 0;
+  pass(host, 10_000, () => {
+    const client = clients.find(({ connection }) => connection.bufferedBytes > 0);
+    if (client === undefined) return;
+    clients.push(...clients.splice(clients.indexOf(client), 1));
+    client.connection.bufferedBytes = 0;
+    client.session.drained();
+    host.turn();
+    client.send('GET', 'k');
+    replies++;
+  });
+  expect([replies, host.serving.clientMemory.evictedCount]).toEqual([1000, 0]);
+});
+
+test('a reply that does not fit into the free memory is an error at once, and changes nothing', () => {
+  const host = new TestHost();
+  const client = host.connect();
+  client.send('SETRANGE', 'large', 9 * MIB, 'v');
+  setFree(host, 0);
+  pass(host, 10);
+  expect(client.send('GETDEL', 'large')).toMatch(/^-ERR reply exceeds/);
+  expect(client.send('EXISTS', 'large')).toBe(':1\r\n');
 });
 
 test('if buffers grow above the limit, clients are closed at once, those with NO-EVICT last', () => {
@@ -156,24 +211,12 @@ test('if buffers grow above the limit, clients are closed at once, those with NO
   spared.send('CLIENT', 'NO-EVICT', 'ON');
   spared.connection.bufferedBytes = 700 * KIB;
   spared.session.memory.update();
-  const others = [slowReader(host, 200 * KIB), slowReader(host, 300 * KIB)];
+  const others = [slowReader(host, 150 * KIB), slowReader(host, 300 * KIB)];
   expect([spared, ...others].map(({ connection }) => connection.state)).toEqual([
     'open',
-    'destroyed',
+    'open',
     'destroyed',
   ]);
-});
-
-test('a client whose reply waits for its commit has not stalled', () => {
-  const host = smallHost();
-  const client = host.connect();
-  client.send('SETRANGE', 'k', 900 * KIB, 'v');
-  host.durable = true;
-  client.send('GETDEL', 'k');
-  pass(host, 20_000);
-  expect(host.serving.clientMemory.isContended).toBe(true);
-  host.commit();
-  expect(client.connection.take().length).toBeGreaterThan(900 * KIB);
 });
 
 test('input that a pause holds closes no client, and a new connection can end the pause', () => {
@@ -187,6 +230,7 @@ test('input that a pause holds closes no client, and a new connection can end th
   expect([late.connection.paused, administrator.connection.paused]).toEqual([true, false]);
   // A tunnel still delivers what was sent before the pause.
   late.raw(set.subarray(0, 20 * KIB));
+  pass(host, 1000);
   administrator.send('CLIENT', 'UNPAUSE');
   pass(host, 100);
   expect([late, ...writers].filter(({ connection }) => connection.paused)).toHaveLength(0);
@@ -224,34 +268,19 @@ test.each([5, 40, 300])(
   },
 );
 
-test(`a request above the budget gets an error, and later ones run (SEED=${SEED})`, () => {
-  const random = new Prng(SEED);
-  const host = new TestHost();
-  host.limits = {
-    ...host.limits,
-    bulkBytes: 2000,
-    queryBufferBytes: 5000,
-    skipsLargeRequests: true,
-  };
+test('clients that stop in the middle of large requests each delay the others only briefly', () => {
+  const host = smallHost();
+  const set = request('SET', 'k', new Uint8Array(200 * KIB));
+  const stalled = Array.from({ length: 20 }, () => host.connect());
+  for (const client of stalled) client.raw(set.subarray(0, 60 * KIB));
   const client = host.connect();
-  const value = '\r\nSET k 1\r\n'.repeat(100);
-  const input = new Uint8Array(
-    Buffer.concat([
-      request('SET', 'k', value.repeat(2), 'EX', 60),
-      request('RPUSH', 'k', ...Array(20).fill(value)),
-      request('MULTI'),
-      ...Array(6).fill(request('SET', 'k', value)),
-      request('EXEC'),
-      request('EXISTS', 'k'),
-    ]),
-  );
-  for (let round = 0; round < 50; round++) {
-    for (let at = 0; at < input.length;)
-      client.raw(input.subarray(at, (at += 1 + random.below(2 ** random.below(13)))));
-    expect(client.connection.take().replaceAll(/\+\w+\r\n/g, '')).toMatch(
-      /^-.*bulk length.*\r\n-.*request exceeds.*\r\n-.*transaction exceeds.*\r\n-EXECABORT.*\r\n:0\r\n$/,
-    );
-  }
+  let sent = 0;
+  pass(host, 8000, () => {
+    for (const { connection, session } of stalled)
+      if (connection.state === 'destroyed') session.closed();
+    if (!client.connection.paused) client.raw(set.subarray(sent, (sent += 16 * KIB)));
+  });
+  expect(client.connection.take()).toBe('+OK\r\n');
 });
 
 const LARGE = 'x'.repeat(100 * KIB);
@@ -282,10 +311,10 @@ test('connections may borrow unused maxmemory, which keys then cannot use', () =
     clientMemory.refresh();
   };
   fill();
-  expect([host.sessions.size, clientMemory.borrowedBytes]).toEqual([233, 0]);
+  expect([host.sessions.size, clientMemory.borrowedBytes]).toEqual([116, 0]);
   host.node.settings.set('maxmemory', String(host.keyspace.heldBytes + 800 * KIB));
   fill();
-  expect([host.sessions.size, clientMemory.borrowedBytes]).toEqual([333, 598 * KIB]);
+  expect([host.sessions.size, clientMemory.borrowedBytes]).toEqual([233, 698 * KIB]);
 });
 
 test('connections borrow no maxmemory under an eviction policy', () => {
@@ -304,9 +333,9 @@ test('growing buffers cause a measurement of the free memory before the next tic
   host.serving.budget = { ...host.serving.budget, clientBytes: 80 * KIB * KIB };
   clientMemory.refresh();
   let measuredCount = 0;
-  clientMemory.measureFreeBytes = () => {
+  clientMemory.measureContainer = () => {
     measuredCount++;
-    return 0;
+    return { freeBytes: 0, socketBytes: 0 };
   };
   const readers = Array.from({ length: 3 }, () => slowReader(host, KIB * KIB));
   expect(measuredCount).toBe(0);
@@ -318,28 +347,21 @@ test('growing buffers cause a measurement of the free memory before the next tic
 test.each([
   [100 * KIB * KIB, /^\*1/],
   [0, /^-EXECABORT .* OOM too little free memory/],
-])('a large transaction waits for free memory, and ends with %i free bytes', (freeBytes, reply) => {
+])('a large transaction with %i free bytes', (freeBytes, reply) => {
   const host = new TestHost();
-  const { clientMemory } = host.serving;
   host.limits = { ...host.limits, queryBufferBytes: 20 * KIB * KIB };
   const client = host.connect();
   client.send('MULTI');
   client.send('SET', 'k', new Uint8Array(10 * KIB * KIB));
   host.turn();
-  clientMemory.freeBytes = 0;
-  expect(client.send('EXEC')).toBe('');
-  expect(host.serving.waits.counts).toMatchObject({ memory: 1, shard: 0 });
-  clientMemory.freeBytes = freeBytes;
-  pass(host, 5100);
-  expect(client.connection.take()).toMatch(reply);
-  expect(host.serving.waits.count('memory')).toBe(0);
+  setFree(host, freeBytes);
+  expect(client.send('EXEC')).toMatch(reply);
 });
 
-test(`a request within its limit gets OOM if memory stays short (SEED=${SEED})`, () => {
+test(`a request within its limit gets OOM if memory is short (SEED=${SEED})`, () => {
   const random = new Prng(SEED);
   for (const isTransaction of [false, true]) {
     const host = new TestHost();
-    const { clientMemory } = host.serving;
     host.limits = { ...host.limits, queryBufferBytes: 20 * KIB * KIB, skipsLargeRequests: true };
     host.serving.budget = { ...host.serving.budget, clientBytes: 80 * KIB * KIB };
     const client = host.connect();
@@ -354,59 +376,61 @@ test(`a request within its limit gets OOM if memory stays short (SEED=${SEED})`,
       for (const piece of pieces) {
         client.raw(piece);
         pass(host, 10);
-        if (clientMemory.requests.isStarved) pass(host, 5100);
       }
       return client.connection.take().replaceAll(/\+\w+\r\n/g, '');
     };
-    clientMemory.freeBytes = 0;
+    setFree(host, 0);
     expect(send()).toMatch(/^-OOM too little free memory[^\n]*\n$/);
     expect(client.send('EXEC')).toMatch(isTransaction ? /^-EXECABORT/ : /^-ERR EXEC without/);
     expect(client.send('EXISTS', 'k')).toBe(':0\r\n');
-    clientMemory.freeBytes = 400 * KIB * KIB;
+    setFree(host, 400 * MIB);
     expect(send()).toBe('');
     if (isTransaction) client.send('EXEC');
     expect(client.send('EXISTS', 'k')).toBe(':1\r\n');
   }
 });
 
-// With the fixed seed, an unknown command arrives just after the wait.
-test.each([SEED, 525_639_188])('a transaction waits for memory only once (SEED=%i)', (seed) => {
-  const random = new Prng(seed);
-  for (let round = 0; round < 6; round++) {
-    const host = new TestHost();
-    const { clientMemory } = host.serving;
-    host.limits = { ...host.limits, queryBufferBytes: 20 * MIB, skipsLargeRequests: true };
-    host.serving.budget = { ...host.serving.budget, clientBytes: 80 * MIB };
-    const client = host.connect();
-    const valueBytes = 2 ** (10 + random.below(11));
-    const sets = Array(Math.ceil((12 * MIB) / valueBytes)).fill(
-      request('SET', 'k', 'v'.repeat(valueBytes)),
-    );
-    const hasTypo = round % 2 === 1;
-    if (hasTypo) sets.splice(random.below(sets.length), 0, request('UNKNOWN'));
-    const bytes = Buffer.concat([request('MULTI'), ...sets, request('EXEC')]);
-    clientMemory.freeBytes = 0;
-    let waits = 0;
-    let replies = '';
-    for (let at = 0; at < bytes.length;) {
-      const end = at + 1 + random.below(64 * KIB);
-      client.raw(bytes.subarray(at, end));
-      at = end;
-      pass(host, 10);
-      if (clientMemory.requests.isStarved) {
-        waits++;
-        pass(host, 5100);
+// With the fixed seed, an unknown command arrives just after the refusal.
+test.each([SEED, 525_639_188])(
+  'a transaction that does not fit causes one garbage collection (SEED=%i)',
+  (seed) => {
+    const random = new Prng(seed);
+    for (let round = 0; round < 6; round++) {
+      const host = new TestHost();
+      const { clientMemory } = host.serving;
+      host.limits = { ...host.limits, queryBufferBytes: 20 * MIB, skipsLargeRequests: true };
+      host.serving.budget = { ...host.serving.budget, clientBytes: 80 * MIB };
+      const client = host.connect();
+      const valueBytes = 2 ** (10 + random.below(11));
+      const sets = Array(Math.ceil((12 * MIB) / valueBytes)).fill(
+        request('SET', 'k', 'v'.repeat(valueBytes)),
+      );
+      const hasTypo = round % 2 === 1;
+      if (hasTypo) sets.splice(random.below(sets.length), 0, request('UNKNOWN'));
+      const bytes = Buffer.concat([request('MULTI'), ...sets, request('EXEC')]);
+      setFree(host, 0);
+      let collections = 0;
+      clientMemory.measureContainer = (isNeeded) => {
+        collections += Number(isNeeded);
+        return { freeBytes: 0, socketBytes: 0 };
+      };
+      let replies = '';
+      for (let at = 0; at < bytes.length;) {
+        const end = at + 1 + random.below(64 * KIB);
+        client.raw(bytes.subarray(at, end));
+        at = end;
+        pass(host, 10);
+        replies += client.connection.take();
       }
-      replies += client.connection.take();
+      const lines = replies.split('\r\n').slice(0, -1);
+      expect(collections).toBeLessThanOrEqual(1);
+      expect(lines).toHaveLength(sets.length + 2);
+      expect(lines.at(-1)).toMatch(/^-EXECABORT/);
+      expect(replies).toContain(hasTypo ? '-ERR unknown command' : '-OOM too little free memory');
+      expect(client.send('EXISTS', 'k')).toBe(':0\r\n');
     }
-    const lines = replies.split('\r\n').slice(0, -1);
-    expect(waits).toBeLessThanOrEqual(1);
-    expect(lines).toHaveLength(sets.length + 2);
-    expect(lines.at(-1)).toMatch(/^-EXECABORT/);
-    expect(replies).toContain(hasTypo ? '-ERR unknown command' : '-OOM too little free memory');
-    expect(client.send('EXISTS', 'k')).toBe(':0\r\n');
-  }
-});
+  },
+);
 
 test('EXEC measures the free memory after the input of a large command is freed', () => {
   const host = new TestHost();
@@ -421,42 +445,31 @@ test('EXEC measures the free memory after the input of a large command is freed'
     ]),
   );
   client.raw(input.subarray(0, -100));
-  clientMemory.measureFreeBytes = () => 0;
+  let usedBytes = 0;
+  clientMemory.measureContainer = () => {
+    ({ usedBytes } = clientMemory);
+    return { freeBytes: 100 * MIB, socketBytes: 0 };
+  };
   client.raw(input.subarray(-100));
   pass(host, 20);
-  expect(host.serving.waits.count('memory')).toBe(1);
-  expect(clientMemory.usedBytes).toBeLessThan(11 * KIB * KIB);
+  expect(Math.floor(usedBytes / MIB)).toBe(10);
 });
 
 test('a pipeline that stopped while memory was tight continues although its client reads nothing', () => {
   const host = smallHost();
   const [other, client] = [slowReader(host, 500 * KIB), slowReader(host, 100 * KIB)];
   client.raw(request('SET', 'k', new Uint8Array(20 * KIB)));
-  expect(client.connection.paused).toBe(true);
+  expect(client.session.stopped).toBe(true);
   other.session.closed();
   pass(host, 1100);
   expect([client.connection.take(), client.connection.paused]).toEqual(['+OK\r\n', false]);
 });
 
-test('a client that has made progress keeps its two seconds after other evictions', () => {
-  const host = smallHost();
-  const stalled = slowReader(host, 900 * KIB);
-  pass(host, 2100);
-  stalled.session.closed();
-  const { connection } = readerOf(host, 'GET', 900 * KIB);
-  pass(host, 700, () => (connection.bufferedBytes -= 10 * KIB));
-  pass(host, 1800);
-  expect([stalled.connection.state, connection.state]).toEqual(['destroyed', 'open']);
-});
-
-test('a subscriber whose messages wait for memory has not stalled', () => {
-  const host = smallHost();
-  const [subscriber, publisher] = [host.connect(), host.connect()];
-  subscriber.send('SUBSCRIBE', 'news');
-  const { connection } = readerOf(host, 'INCR', 750 * KIB);
-  publisher.send('PUBLISH', 'news', LARGE);
-  pass(host, 5200, () => (connection.bufferedBytes -= KIB));
-  expect(subscriber.connection.take().length).toBeGreaterThan(LARGE.length);
+test('a client that has not logged in is closed without a wait', () => {
+  const host = smallHost([CLOSED_DEFAULT]);
+  const anonymous = slowReader(host, 850 * KIB);
+  pass(host, 40);
+  expect(anonymous.connection.state).toBe('destroyed');
 });
 
 test('input that a paused socket has read ahead holds no commands, because only commands free it', () => {
@@ -467,7 +480,7 @@ test('input that a paused socket has read ahead holds no commands, because only 
   expect(client.send('PING')).toBe('+PONG\r\n');
 });
 
-test('clients that hold all memory while they wait for more are closed after 20 seconds', () => {
+test('clients that hold all memory while they wait for more are closed after the timeout', () => {
   const host = smallHost();
   const { clientMemory } = host.serving;
   // Each stays within the amount that WATCH always accepts.
@@ -481,9 +494,9 @@ test('clients that hold all memory while they wait for more are closed after 20 
       else if (!client.session.input.stopped) client.send('WATCH', `{t}${round % 7}`);
     }
   };
-  pass(host, 15_000, watchMore);
+  pass(host, 1000, watchMore);
   expect([other.send('PING'), clientMemory.evictedCount]).toEqual(['', 0]);
-  pass(host, 12_000, watchMore);
+  pass(host, 2500, watchMore);
   expect(other.connection.take()).toBe('+PONG\r\n');
 });
 

@@ -2,6 +2,7 @@
  * Controls a connection's input. It buffers requests while no command may run, and pauses the socket so that this
  * buffer stays bounded (rule W9 in docs/internals/write-path.md).
  */
+import { REDIS_REQUEST_BYTES } from '#protocol/config/budget.ts';
 import { DEFAULT_DECODER_LIMITS, RequestDecoder } from '#protocol/resp/decoder.ts';
 import type { SessionLimits } from '#node/session/host.ts';
 import type { ClientMemory } from './client-memory.ts';
@@ -10,12 +11,9 @@ import type { MemoryShare } from './memory-share.ts';
 import { SMALL_REQUEST_BYTES } from './request-queue.ts';
 
 /** The size of one read from a socket. */
-const MIN_READ_AHEAD_BYTES = 64 * 1024;
+const READ_BYTES = 64 * 1024;
 
-type InputMemory = Pick<
-  ClientMemory,
-  'mayGrowBy' | 'mayReadAhead' | 'requests' | 'spareRequestBytes'
->;
+type InputMemory = Pick<ClientMemory, 'mayGrowBy' | 'requests' | 'spareRequestBytes'>;
 
 export class Input {
   readonly decoder = new RequestDecoder();
@@ -28,12 +26,9 @@ export class Input {
   awaitsMemory = false;
   /** The size of the large request that is being received; 0 for none. */
   #unfinishedBytes = 0;
-  /** The client has stalled at the paused socket, so the input may use free client memory until a command runs. */
-  borrowsMemory = false;
-
   readonly #memory: InputMemory;
-  /** The most that a waiting connection buffers while client memory is plentiful. */
-  #readAheadBytes = 0;
+  /** The client may send large requests. */
+  #isOpen = false;
   #requestBytes = 0;
 
   constructor(connection: ClientConnection, memory: InputMemory) {
@@ -55,10 +50,7 @@ export class Input {
    * before it, and some clients write a whole pipeline before they read a reply.
    */
   wait(): void {
-    const maxBytes = this.#memory.mayReadAhead
-      ? Math.max(this.#readAheadBytes, MIN_READ_AHEAD_BYTES)
-      : SMALL_REQUEST_BYTES;
-    if (this.decoder.heldBytes > maxBytes && !this.#mayBorrow) {
+    if (this.decoder.heldBytes > SMALL_REQUEST_BYTES && !this.#mayReadAhead) {
       this.stop();
       return;
     }
@@ -67,13 +59,12 @@ export class Input {
     this.resumeReading();
   }
 
-  get #mayBorrow(): boolean {
-    if (!this.borrowsMemory || this.#readAheadBytes === 0) return false;
+  get #mayReadAhead(): boolean {
+    if (!this.#isOpen || this.decoder.heldBytes > REDIS_REQUEST_BYTES / 2) return false;
     const { freeBytes, memoryBytes } = this.decoder;
     // A socket can deliver a little more after a pause. The input exists twice while its buffer grows.
-    return (
-      freeBytes >= MIN_READ_AHEAD_BYTES + (memoryBytes >>> 3) || this.#memory.mayGrowBy(memoryBytes)
-    );
+    const hasRoom = freeBytes >= READ_BYTES + (memoryBytes >>> 3);
+    return hasRoom || this.#memory.mayGrowBy(Math.max(READ_BYTES, memoryBytes));
   }
 
   /** Resumes reading from the socket. */
@@ -100,7 +91,7 @@ export class Input {
     if (bytes < this.#unfinishedBytes) requests.finish(share);
     this.#unfinishedBytes = bytes > SMALL_REQUEST_BYTES ? bytes : 0;
     const isRefused = this.#unfinishedBytes > 0 && !this.stopped && !requests.admit(share, bytes);
-    if (this.#readAheadBytes === 0) return;
+    if (!this.#isOpen) return;
     this.decoder.requestBytes = isRefused
       ? SMALL_REQUEST_BYTES
       : this.#requestBytes + this.#memory.spareRequestBytes;
@@ -112,7 +103,7 @@ export class Input {
     const { bulkBytes } = limits;
     const skipsLarge = open && limits.skipsLargeRequests === true;
     this.#requestBytes = requestBytes;
-    this.#readAheadBytes = open ? requestBytes / 2 : 0;
+    this.#isOpen = open;
     this.decoder.setLimits(
       { ...DEFAULT_DECODER_LIMITS, bulkBytes, requestBytes, isBudget: true, skipsLarge },
       open,

@@ -4,14 +4,8 @@ import type { Waiter } from './waits.ts';
 /** Buffers up to this size are part of the fixed cost, so that ordinary commands do not change the account. */
 export const UNCOUNTED_BYTES = 2 * 1024;
 
-/** What must happen before a connection's buffers are freed. It decides how long the connection may stall. */
-export type Holdup =
-  /** A client that has not logged in must read or send. */
-  | 'anonymous'
-  | 'client'
-  /** The client must read the reply of a write, which it cannot get again. */
-  | 'writeReply'
-  | 'member';
+/** Who must act before a connection's buffers are freed: a client that has not logged in, another client, or the member. */
+export type Holdup = 'anonymous' | 'client' | 'member';
 
 /** A connection, as the account sees it. */
 export interface MemoryUser extends Waiter {
@@ -23,9 +17,9 @@ export interface MemoryUser extends Waiter {
   readonly watchBytes?: number;
   /** Its unread pushes. It counts only a part of those that it shares, but they rank it in full for eviction. */
   readonly unreadPushBytes?: number;
-  /** Changes by the bytes that the client sends or reads. */
-  readonly progressBytes?: number;
   readonly holdup: Holdup;
+  /** The client waits for the reply of a write, which it cannot get again. */
+  readonly awaitsWrite?: boolean;
   /** CLIENT NO-EVICT: it is closed only if closing all others is not enough. */
   readonly noEvict: boolean;
   /** Absent if the account cannot pause the socket. */
@@ -42,10 +36,12 @@ interface Account {
 }
 
 export class MemoryShare {
-  /** For the account only: the counted bytes, and the position among the shares that have any. */
+  /** For the account only: the counted bytes. */
   countedBytes = 0;
   inputBytes = 0;
-  position = -1;
+  /** How long the connection has waited for memory, and how long the member has waited for it to free some. */
+  waitedMs = 0;
+  heldMs = 0;
   state: 'open' | 'evicted' | 'closed' = 'open';
   readonly user: MemoryUser;
   readonly fixedBytes: number;

@@ -4,7 +4,7 @@ import { TestConnection } from '#node/session/testing/host.ts';
 import { Output } from './output.ts';
 import { LEAVES_AT_ONCE } from './pending-replies.ts';
 
-/** A second copy would count as used memory, for which the member would close clients that are reading (L3). */
+/** A second copy would count as used memory, for which the member would close clients that are reading. */
 test('a large reply that waits for a commit exists once, and keeps its place among the replies', () => {
   const shared = new ReplyWriter();
   const [earlier, writer, later] = [new Output(shared), new Output(shared), new Output(shared)];

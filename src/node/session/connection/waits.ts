@@ -19,11 +19,9 @@ const REASONS = [
   /** The command's cold keys are loading, or wait for their turn to load. */
   'tier',
   'tier_queue',
-  /** The keyspace or the process has no memory for a write. */
+  /** The keyspace has no memory for a write yet. */
   'memory',
   'client_memory',
-  /** The command has run, but its reply did not fit into the free memory. */
-  'reply_memory',
 ] as const;
 
 export type WaitReason = (typeof REASONS)[number];
@@ -51,6 +49,10 @@ export class Waits {
 
   count(reason: WaitReason): number {
     return this.#size === 0 ? 0 : this.#queueOf(reason).size;
+  }
+
+  has(waiter: Waiter, reason: WaitReason): boolean {
+    return waiter.waitQueue === this.#queueOf(reason);
   }
 
   add(waiter: Waiter, reason: WaitReason): void {

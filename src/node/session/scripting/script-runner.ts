@@ -166,11 +166,6 @@ export class ScriptRunner implements LuaHost {
     );
   }
 
-  /** True if free memory limits the replies of a script's commands. `replyBytes` is the guarantee for any reply. */
-  hasLoweredLimit(replyBytes: number): boolean {
-    return this.reply.maxBytes < Math.min(this.limitBytes, replyBytes);
-  }
-
   #collectGarbage(): void {
     if (!this.#leftGarbage) return;
     this.#leftGarbage = false;

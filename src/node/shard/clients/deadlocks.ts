@@ -1,7 +1,7 @@
 /**
  * Ends the deadlock with a client that writes a whole pipeline before it reads, while the member reads nothing until
- * the client has taken its replies. If neither side has made progress between two checks, the member reads on as far as
- * client memory allows. If that is not enough, it closes the connection.
+ * the client has taken its replies. The member reads ahead as far as client memory allows. If that is not enough and
+ * neither side makes progress, it closes the connection.
  */
 import type { Session } from '#node/session/session.ts';
 
@@ -42,10 +42,7 @@ export class Deadlocks {
     const unsentBytes = session.connection.bufferedBytes;
     const isIdle = before?.unsentBytes === unsentBytes && before.inputBytes === inputBytes;
     const idleChecks = isIdle ? before.idleChecks + 1 : 0;
-    if (isIdle) {
-      input.borrowsMemory = true;
-      input.wait();
-    }
+    input.wait();
     if (idleChecks < MAX_IDLE_CHECKS) {
       this.#suspects.set(session, { unsentBytes, inputBytes, idleChecks });
     } else if (input.paused) {

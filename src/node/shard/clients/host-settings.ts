@@ -72,7 +72,7 @@ export function updateMemoryLimits(host: SettingsHost): void {
   if (replyBytes !== host.limits.replyBytes) host.limits = { ...host.limits, replyBytes };
   relays.maxBytes = Math.min(
     budget.valueBytes / 2,
-    Math.max(MIB, clientMemory.freeBytes / RELAY_COPIES),
+    Math.max(MIB, clientMemory.container.freeBytes / RELAY_COPIES),
   );
 }
 

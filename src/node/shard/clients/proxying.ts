@@ -225,13 +225,11 @@ export class Proxying implements ForwardedClients {
         get bufferBytes(): number {
           return client === null ? 0 : unsentMemory(client) + upstream.memoryBytes;
         },
-        get progressBytes(): number {
-          return upstream.receivedBytes - (client?.bufferedBytes ?? 0);
+        get holdup(): Holdup {
+          return client !== null && client.bufferedBytes > 0 ? 'client' : 'member';
         },
         // This member does not parse the replies, so any of them may be that of a write.
-        get holdup(): Holdup {
-          return client !== null && client.bufferedBytes > 0 ? 'writeReply' : 'member';
-        },
+        awaitsWrite: true,
         noEvict: false,
         waitQueue: null,
         evict: () => upstream.close(),

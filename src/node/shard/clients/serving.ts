@@ -218,12 +218,6 @@ export class ServingHost implements ClientSide, ServingView, Clients {
     if (this.clientMemory.isContended) this.clientMemory.enforce(nowMs);
     this.#logEvictions(nowMs);
     updateMemoryLimits(this);
-    const { replyBytes, valueBytes } = this.budget;
-    const isShort =
-      this.replies.maxBytes < replyBytes ||
-      this.node.memory.affordableMoveBytes < valueBytes ||
-      this.runner.scripts.hasLoweredLimit(replyBytes);
-    this.clientMemory.checkRetries(nowMs, isShort);
     if (!this.gate.delaysGrowth) this.waits.release('memory');
     this.pushes.tick(nowMs);
     this.proxying.tick(nowMs);

@@ -21,7 +21,7 @@ enum { PROBE_INTERVAL_SECONDS = 1, PROBE_COUNT = 10 };
 
 /*
  * The output that the kernel queues beyond what the peer has room for. By default it would take megabytes for each
- * client that never reads, which the member's memory limits cannot see.
+ * client that never reads.
  */
 enum { MAX_WAITING_BYTES = 128 << 10 };
 
@@ -46,10 +46,11 @@ static int new_socket(const char *ip, int port, Address *address) {
   return fd < 0 ? -errno : fd;
 }
 
-int address_listen(const char *ip, int port, int backlog, bool reuse_port) {
+int address_listen(const char *ip, int port, int backlog, bool reuse_port, int segment_bytes) {
   Address address;
   int fd = new_socket(ip, port, &address);
   if (fd < 0) return fd;
+  if (segment_bytes > 0) set_option(fd, IPPROTO_TCP, TCP_MAXSEG, segment_bytes);
   bool is_listening = set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1) == 0 &&
                       (!reuse_port || set_option(fd, SOL_SOCKET, SO_REUSEPORT, 1) == 0) &&
                       (address.any.sa_family != AF_INET6 || set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0) == 0) &&
@@ -100,4 +101,17 @@ void address_tune(int fd, int keep_alive_seconds) {
   set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, keep_alive_seconds);
   set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, PROBE_INTERVAL_SECONDS);
   set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, PROBE_COUNT);
+}
+
+/* The kernel doubles each size for its own overhead. Before Linux 5.14, a socket keeps its last limit after 0. */
+void address_limit_buffers(Socket *socket, int bytes) {
+  socket->buffer_bytes = bytes;
+  if (bytes > 0) {
+    set_option(socket->fd, SOL_SOCKET, SO_RCVBUF, bytes / 2);
+    set_option(socket->fd, SOL_SOCKET, SO_SNDBUF, bytes / 2);
+    return;
+  }
+#ifdef SO_BUF_LOCK
+  set_option(socket->fd, SOL_SOCKET, SO_BUF_LOCK, 0);
+#endif
 }

@@ -53,6 +53,8 @@ struct Socket {
   int watched;
   /* The most reads in one event-loop iteration. */
   int read_budget;
+  /* The limit on each of the kernel's two buffers; 0 if the kernel sizes them. */
+  int buffer_bytes;
   bool is_paused;
   /* The peer has finished sending. */
   bool has_ended;
@@ -145,11 +147,12 @@ void events_add(Io *io, EventKind kind, int32_t handle, int32_t start, int32_t e
 void io_handle_closed(Io *io);
 
 /* address.c */
-int address_listen(const char *ip, int port, int backlog, bool reuse_port);
+int address_listen(const char *ip, int port, int backlog, bool reuse_port, int segment_bytes);
 int address_connect(const char *ip, int port);
 int address_accept(Socket *listener);
 int address_of(int fd, bool is_peer, char ip[INET6_ADDRSTRLEN]);
 void address_tune(int fd, int keep_alive_seconds);
+void address_limit_buffers(Socket *socket, int bytes);
 
 /* socket.c */
 int32_t socket_open(Io *io, int fd, SocketState state, SSL_CTX *context, int read_budget);

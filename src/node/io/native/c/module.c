@@ -158,14 +158,16 @@ static napi_value new_context(napi_env env, napi_callback_info info) {
 
 static napi_value listen_on(napi_env env, napi_callback_info info) {
   Call call;
-  begin(&call, env, info, 4);
+  begin(&call, env, info, 5);
   char ip[MAX_IP_LENGTH];
   text_at(&call, 0, ip, sizeof ip);
   int port = (int)integer_at(&call, 1, 0, UINT16_MAX);
   int backlog = int_at(&call, 2);
   bool reuse_port = flag_at(&call, 3);
+  int segment_bytes = int_at(&call, 4);
   if (rejects(&call)) return NULL;
-  return number(env, socket_open(call.io, address_listen(ip, port, backlog, reuse_port), LISTENING, NULL, 0));
+  int fd = address_listen(ip, port, backlog, reuse_port, segment_bytes);
+  return number(env, socket_open(call.io, fd, LISTENING, NULL, 0));
 }
 
 static napi_value accept_one(napi_env env, napi_callback_info info) {
@@ -213,6 +215,14 @@ static napi_value keep_alive(napi_env env, napi_callback_info info) {
   Socket *socket = begin_on_socket(&call, env, info, 2);
   int seconds = int_at(&call, 1);
   if (!rejects(&call) && socket != NULL) address_tune(socket->fd, seconds);
+  return NULL;
+}
+
+static napi_value limit_buffers(napi_env env, napi_callback_info info) {
+  Call call;
+  Socket *socket = begin_on_socket(&call, env, info, 2);
+  int bytes = int_at(&call, 1);
+  if (!rejects(&call) && socket != NULL) address_limit_buffers(socket, bytes);
   return NULL;
 }
 
@@ -414,6 +424,7 @@ static const struct {
     {"adopt", adopt},
     {"connect", connect_to},
     {"keepAlive", keep_alive},
+    {"limitBuffers", limit_buffers},
     {"write", write_bytes},
     {"finish", finish},
     {"unsentBytes", unsent_bytes},

@@ -120,14 +120,22 @@ void socket_fail(Socket *socket, int error) {
   socket->error = error;
 }
 
-/* Passes bytes to the kernel as they are, and returns how many it took. */
+/*
+ * Passes bytes to the kernel as they are, and returns how many it took. The kernel checks the send buffer's limit only
+ * when it begins a packet of up to 64 KiB, so a limited socket sends pieces that each end their packet.
+ */
 size_t socket_send(Socket *socket, const uint8_t *bytes, size_t length) {
-  ssize_t count;
-  do {
-    count = send(socket->fd, bytes, length, MSG_NOSIGNAL);
-  } while (count < 0 && errno == EINTR);
-  if (count < 0 && errno != EAGAIN && errno != ENOBUFS) socket_fail(socket, errno);
-  size_t sent = count < 0 ? 0 : (size_t)count;
+  size_t most = socket->buffer_bytes > 0 ? ((size_t)socket->buffer_bytes + 1) / 2 : length;
+  int flags = MSG_NOSIGNAL | (socket->buffer_bytes > 0 ? MSG_EOR : 0);
+  size_t sent = 0;
+  while (sent < length) {
+    size_t piece = length - sent < most ? length - sent : most;
+    ssize_t count = send(socket->fd, bytes + sent, piece, flags);
+    if (count < 0 && errno == EINTR) continue;
+    if (count < 0 && errno != EAGAIN && errno != ENOBUFS) socket_fail(socket, errno);
+    sent += count < 0 ? 0 : (size_t)count;
+    if (count != (ssize_t)piece) break;
+  }
   if (sent < length) socket->is_blocked = true;
   return sent;
 }

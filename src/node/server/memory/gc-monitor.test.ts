@@ -1,5 +1,4 @@
 import { afterEach, expect, test, vi } from 'vitest';
-import { MAX_STARVED_MS } from '#node/session/connection/request-queue.ts';
 import { GcMonitor } from './gc-monitor.ts';
 
 const MIB = 1024 * 1024;
@@ -69,27 +68,15 @@ test('short-lived connections cause at most one collection a second', () => {
   expect(run(0, () => 1000, churn).collections.slice(0, 4)).toEqual([1, 2, 3, 4]);
 });
 
-test('a request that waits for memory causes collections and trims at any resident size', () => {
-  const isWaiting = (seconds: number) => seconds >= 40 && seconds < 45;
+test('before a request is refused, the member collects, shrinks and trims at any resident size', () => {
   for (let residentMib = 600; residentMib <= 1024; residentMib += 8) {
-    const { collections, trims } = run(
+    const { collections, shrinks, trims } = run(
       1024,
       () => residentMib,
       undefined,
-      (nowMs) => isWaiting(nowMs / 1000),
+      (nowMs) => nowMs === 40_500,
     );
-    expect(collections.filter(isWaiting), `${residentMib} MiB`).toEqual([40, 41, 42, 43, 44]);
-    expect(trims.filter(isWaiting)).toHaveLength(10);
-  }
-});
-
-test('the heap is shrunk during every wait that can end with a refusal, but not at each collection', () => {
-  const isStarvedAt = (nowMs: number) => nowMs >= 10_000;
-  const { shrinks } = run(1024, () => 1000, undefined, isStarvedAt);
-  for (let fromMs = 10_000; fromMs <= 50_000; fromMs += 100) {
-    const during = shrinks.filter(
-      (at) => at * 1000 >= fromMs && at * 1000 < fromMs + MAX_STARVED_MS,
-    );
-    expect([1, 2], `from ${fromMs} ms`).toContain(during.length);
+    for (const times of [collections, shrinks, trims])
+      expect(times, `${residentMib} MiB`).toContain(40.5);
   }
 });

@@ -3,13 +3,14 @@
  *
  * The member's memory budget limits live data, but not garbage. V8 does not know the limit of the whole process, and
  * lets the heap and discarded buffers grow by tens of MiB before it collects them. While resident memory is close to
- * the limit, the member therefore forces a collection in three cases:
+ * the limit, the member therefore forces a collection in four cases:
  * - Resident memory has grown since the last collection.
  * - Many connections have closed. Their buffers become garbage without any growth, and V8 may never collect them on an
  *   idle member.
- * - Little memory is free. These collections repeat at growing intervals, or every second if a request waits for memory.
+ * - Little memory is free. These collections repeat at growing intervals.
+ * - A request would otherwise be refused. This also applies far from the limit.
  *
- * In the last two cases, the member then returns the free pages of the C heap to the kernel. Otherwise it keeps those
+ * In the last three cases, the member then returns the free pages of the C heap to the kernel. Otherwise it keeps those
  * pages, because a member under load needs them again at once. V8 also keeps the pages that its heap has once used,
  * for example for search results. The member returns those if little memory is free. V8 does not report them, and
  * the member's estimate can miss some, so it shrinks the heap regardless before it refuses a request.
@@ -22,6 +23,7 @@ import { totalmem } from 'node:os';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { collectGarbage, shrinkHeap } from '#service/gc/collect.ts';
 import { measureWithFixedFiles } from '#node/admin/resident.ts';
+import { KernelMemory, kernelMemoryFile } from './kernel-memory.ts';
 
 const MIB = 1024 * 1024;
 /** Collections begin this far below the limit, or at three quarters of a small limit. */
@@ -37,8 +39,6 @@ const SCARCE_FRACTION = 0.2;
 const CLOSED_BYTES = 4 * MIB;
 /** The free pages of V8's heap that justify shrinking the heap. */
 const SHRINKABLE_BYTES = 16 * MIB;
-/** A request that waits for memory causes a shrink at this interval, which is shorter than its wait. */
-const STARVED_SHRINK_MS = 3000;
 const FIRST_REPEAT_MS = 1000;
 const LONGEST_REPEAT_MS = 16_000;
 /** Below this memory limit, the young generation stops growing when it has reached the following size. */
@@ -55,9 +55,10 @@ const CHECK_EVERY_MS = 5;
 type YoungGeneration = 'growing' | 'limited' | 'shrunk';
 
 export class GcMonitor {
-  /** The cgroup's limit less the process' own memory, as of the last check; infinite without such a limit. */
+  /** The cgroup's limit less the memory of the process and the kernel, as of the last check; infinite without such a limit. */
   freeBytes = Number.POSITIVE_INFINITY;
   readonly #containerBytes = containerBytes() || Number.POSITIVE_INFINITY;
+  readonly #kernel = new KernelMemory(this.#containerBytes < Infinity ? kernelMemoryFile() : null);
   readonly #thresholdBytes: number;
   /** The lowest resident size since the last collection. */
   #lowestBytes = 0;
@@ -71,7 +72,6 @@ export class GcMonitor {
   #trimsAgain = false;
   #checkedAtMs = 0;
   #collectedAtMs = 0;
-  #shrunkAtMs = 0;
   #repeatAfterMs = FIRST_REPEAT_MS;
   #young: YoungGeneration = 'growing';
   #hasShrunkYoung = false;
@@ -101,6 +101,10 @@ export class GcMonitor {
     this.#thresholdBytes = Math.max(limit - MARGIN_BYTES, limit * 0.75);
   }
 
+  get socketBytes(): number {
+    return this.#kernel.socketBytes;
+  }
+
   /**
    * Call it often.
    *
@@ -108,8 +112,9 @@ export class GcMonitor {
    * @param isStarved a request needs more memory than is free.
    */
   check(nowMs: number, connectionBytes: number, isStarved: boolean): void {
-    if (nowMs - this.#checkedAtMs < CHECK_EVERY_MS) return;
+    if (!isStarved && nowMs - this.#checkedAtMs < CHECK_EVERY_MS) return;
     this.#checkedAtMs = nowMs;
+    this.#kernel.measure(nowMs);
     if (this.#trimsAgain) this.#trim();
     this.#trimsAgain = false;
     const residentBytes = this.#measure();
@@ -131,15 +136,13 @@ export class GcMonitor {
     const hasGrown = residentBytes >= this.#lowestBytes + growthBytes;
     const isScarce = isStarved || this.freeBytes < this.#containerBytes * SCARCE_FRACTION;
     const elapsedMs = nowMs - this.#collectedAtMs;
-    if (isStarved) this.#repeatAfterMs = FIRST_REPEAT_MS;
     const isRepeatDue = isScarce && elapsedMs >= this.#repeatAfterMs;
     const haveClosed =
       connectionBytes <= this.#maxConnectionBytes - CLOSED_BYTES &&
       (isScarce || elapsedMs >= FIRST_REPEAT_MS);
-    if (!hasGrown && !haveClosed && !isRepeatDue) return;
+    if (!hasGrown && !haveClosed && !isRepeatDue && !isStarved) return;
     this.#collect();
-    const isShrinkDue = isStarved && nowMs - this.#shrunkAtMs >= STARVED_SHRINK_MS;
-    if (isShrinkDue || (isScarce && this.#isHeapSparse)) this.#shrinkHeap(nowMs);
+    if (isStarved || (isScarce && this.#isHeapSparse)) this.#shrinkHeap();
     if (isScarce || haveClosed) {
       this.#trim();
       this.#trimsAgain = true;
@@ -153,9 +156,9 @@ export class GcMonitor {
     this.#lowestBytes = this.#measure();
   }
 
-  /** Updates {@link freeBytes} and returns the resident size. */
+  /** Updates {@link freeBytes} and returns the resident size, with the kernel's memory. */
   #measure(): number {
-    const residentBytes = this.#residentBytes();
+    const residentBytes = this.#residentBytes() + this.#kernel.totalBytes;
     this.freeBytes = this.#containerBytes - residentBytes + RECLAIMABLE_BYTES;
     return residentBytes;
   }
@@ -164,9 +167,8 @@ export class GcMonitor {
     return this.#maxHeapBytes - heapSpace('old_space').space_used_size >= SHRINKABLE_BYTES;
   }
 
-  #shrinkHeap(nowMs: number): void {
+  #shrinkHeap(): void {
     this.#shrink();
-    this.#shrunkAtMs = nowMs;
     this.#maxHeapBytes = 0;
     if (this.#limitsYoungGeneration) this.#setYoung('shrunk');
   }
