@@ -1,8 +1,11 @@
 /** Implements XAUTOCLAIM, which scans a consumer group's pending entries and transfers the idle ones to a consumer. */
+import { ByteWriter } from '#base/bytes.ts';
+import { viewOf } from '#base/copy.ts';
 import { KEY, oneKey, optionalToken, streamCommand } from '#engine/commands/define.ts';
 import { mayGrow } from '#engine/commands/memory-limits.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
+import { ID_BYTES } from '#storage/data/stream/parts.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import {
   incremented,
@@ -64,17 +67,17 @@ function claim(context: CommandContext, most: number, minIdleMs: number, onlyIds
   const { streams, streamGroups: groups, nowMs } = keyspace;
   const { bytes } = args;
   const [start, end] = [args.start(1), args.end(1)];
-  const deleted: string[] = [];
+  const deleted = new ByteWriter(0);
   let claimed = 0;
   let scansLeft = most * SCANNED_PER_ENTRY;
   reply.array(3);
   const at = reply.beginArray();
   let isThere = groups.seekPending(next, false);
-  while (isThere && scansLeft-- > 0 && claimed + deleted.length < most) {
+  while (isThere && scansLeft-- > 0 && claimed + deleted.length / ID_BYTES < most) {
     id.copyFrom(groups.pendingId);
     if (!streams.find(id)) {
       groups.acknowledge(bytes, start, end, id);
-      deleted.push(String(id));
+      deleted.view(id.view, 0, ID_BYTES);
     } else if (isIdleFor(context, minIdleMs)) {
       const deliveryCount = onlyIds ? groups.deliveryCount : incremented(groups.deliveryCount);
       if (onlyIds) replyId(reply, id);
@@ -91,8 +94,11 @@ function claim(context: CommandContext, most: number, minIdleMs: number, onlyIds
   const cursorAt = reply.length;
   replyId(reply, next);
   reply.moveBefore(at, cursorAt);
-  reply.array(deleted.length);
-  for (const one of deleted) reply.bulkLatin1(one);
+  reply.array(deleted.length / ID_BYTES);
+  for (let from = 0; from < deleted.length; from += ID_BYTES) {
+    id.readFrom(viewOf(deleted.bytes), from);
+    replyId(reply, id);
+  }
 }
 
 export const xautoclaim = streamCommand({

@@ -1,11 +1,10 @@
 /** Tests that writing and reading a stream in RDB format keeps no object for each consumer, pending entry or field. */
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { ByteRange } from '#base/byte-range.ts';
 import { ByteWriter, latin1, utf8 } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { Prng } from '#base/prng.ts';
+import { liveHeapBytes } from '#base/testing/heap.ts';
 import { SEED } from '#base/testing/seeds.ts';
 import { StreamId } from '#storage/data/stream/id.ts';
 import { PART, PartMaker } from '#storage/data/stream/parts.ts';
@@ -16,13 +15,6 @@ import { WRITTEN_RDB_TYPES } from '#storage/rdb/value-types.ts';
 import { ValueWriter } from '#storage/rdb/value-writer.ts';
 
 const COUNT = 100_000;
-setFlagsFromString('--expose-gc');
-const collect = runInNewContext('gc') as () => void;
-
-function liveHeapBytes(): number {
-  collect();
-  return process.memoryUsage().heapUsed;
-}
 
 function nameOf(text: string): ByteRange {
   const [range, bytes] = [new ByteRange(), utf8(text)];

@@ -1,6 +1,6 @@
 /** Writes a large stream to a snapshot in steps, as it was when the snapshot started, while commands change it. */
 import { ByteRange } from '#base/byte-range.ts';
-import { equalBytes } from '#base/bytes.ts';
+import { ByteWriter, equalBytes } from '#base/bytes.ts';
 import { viewOf } from '#base/copy.ts';
 import { invariant } from '#base/invariant.ts';
 import { HIGHEST, LOWEST, StreamId } from '#storage/data/stream/id.ts';
@@ -41,12 +41,13 @@ interface OpenGroup {
 
 /**
  * Emits a stream in ID order: the pending entries of each group, and then the entries. Metadata, groups and consumers
- * are copied at the start, because they are small and change constantly.
+ * are copied at the start, because they change constantly.
  */
 export class StreamScan extends OpenValue {
   readonly #stream: Stream;
   readonly #parts = new StreamPartWriter();
-  #head: Uint8Array[] = [];
+  /** The parts that were copied at the start, each after its length; null once they are emitted. */
+  #head: ByteWriter | null;
   readonly #groups: OpenGroup[] = [];
   readonly #entries = new IdRange();
   readonly #range = new ByteRange();
@@ -57,11 +58,11 @@ export class StreamScan extends OpenValue {
     this.#stream = stream;
     const { groups, entries } = stream;
     stream.open(this.address);
+    const head = new ByteWriter();
+    this.#head = head;
     this.#parts.emitHead(
       stream,
-      ({ bytes, start, end }) => {
-        this.#head.push(bytes.slice(start, end));
-      },
+      ({ bytes, start, end }) => head.block(bytes, start, end),
       opening.visitor?.keepsConsumerTimes,
     );
     for (let more = groups.goTo(0); more; more = groups.next()) {
@@ -171,10 +172,13 @@ export class StreamScan extends OpenValue {
 
   #emitHead(): void {
     const head = this.#head;
-    if (head.length === 0) return;
-    this.#head = [];
-    for (const bytes of head) {
-      this.#range.set(bytes, viewOf(bytes), 0, bytes.length);
+    if (head === null) return;
+    this.#head = null;
+    const view = viewOf(head.bytes);
+    for (let end = 0; end < head.length;) {
+      const start = end + 4;
+      end = start + view.getUint32(end, true);
+      this.#range.set(head.bytes, view, start, end);
       this.#emit(this.#range);
     }
   }
