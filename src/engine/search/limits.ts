@@ -1,4 +1,5 @@
 /** Bounds the length of a step and the memory of a result. */
+import { withCause } from '#protocol/resp/memory-causes.ts';
 import { SearchError } from './errors.ts';
 
 /** The values may change at any time. */
@@ -98,6 +99,9 @@ export class MemoryShare {
 
 export function resultTooLarge(): SearchError {
   return new SearchError(
-    'ERR search result is too large; request fewer rows, groups or fields, or a lower offset',
+    withCause(
+      'search_results',
+      'ERR search result is too large; request fewer rows, groups or fields, or a lower offset',
+    ),
   );
 }

@@ -116,6 +116,7 @@ and ${reachable} <= floor(${voters} / 2) + 1`,
       meaning:
         'Commands that need memory fail, so your applications cannot store data. The errors have continued for more than three minutes without a two-minute break.',
       diagnose: [
+        'Find the cause that increases in `holdfast_memory_refusals_total`, and [look it up](how-to/troubleshoot.md#commands-fail-with-oom).',
         'If `holdfast_database_memory_usage_percentage` is near 100, the memory is full.',
         'If `holdfast_log_room_bytes` is near 0, the disks are full. The primary and a majority of the members need free space.',
         'If clients get `NOREPLICAS` with `durability: async`, nothing was committed for one second. See `HoldfastMajorityAtRisk`, and check the disk latency (`holdfast_log_sync_duration_seconds`).',
