@@ -3,7 +3,7 @@
  * covers the rules of the Raft core (src/node/raft/SPEC.md) and the write path rules that need no client. A broken rule
  * ends the run.
  */
-import { levelOf } from '#protocol/log/entry.ts';
+import { BASELINE_LEVEL, levelOf } from '#protocol/log/entry.ts';
 import { majorityOf } from '#node/raft/leader/quorum.ts';
 import type { Message } from '#node/raft/message.ts';
 import type { Raft } from '#node/raft/raft.ts';
@@ -85,11 +85,13 @@ export class Checks {
   }
 
   /** Checks a member that starts to serve as the primary. */
-  serves(node: SimMember, { raft, applier }: Member): void {
+  serves(node: SimMember, { raft, applier, formatLevel, ownership }: Member): void {
     const own = raft.termAt(raft.commitIndex) === raft.term;
     rule(own, 'W5 a primary has committed an entry of its term', () => node.name);
     const level = applier.appliedIndex === raft.commitIndex;
     rule(level, 'W5 a primary has applied all that is committed', () => node.name);
+    const hasBaseline = formatLevel >= BASELINE_LEVEL && ownership.logged;
+    rule(hasBaseline, 'a primary has logged its slots and the baseline level', () => node.name);
   }
 
   /** Checks a primary that sends a reply computed from the keyspace. */

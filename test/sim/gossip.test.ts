@@ -63,7 +63,6 @@ class Peer {
         send: (to, bytes) => this.#send(to, bytes),
         linked: () => [...this.links],
         isLinked: (memberId) => this.links.has(memberId),
-        readsSummaries: () => true,
         changed: () => {},
       },
     });

@@ -124,8 +124,8 @@ export const MUTANTS: readonly Mutant[] = [
     patches: [
       {
         file: 'src/node/shard/role.ts',
-        find: 'if (raft.ownTermCommitted && level) this.#becomePrimary();',
-        replace: 'if (level) this.#becomePrimary();',
+        find: 'const isCurrent = raft.ownTermCommitted && ',
+        replace: 'const isCurrent = ',
       },
     ],
   },
@@ -358,6 +358,16 @@ export const MUTANTS: readonly Mutant[] = [
         file: 'src/node/shard/clients/serving.ts',
         find: 'if (batches.inFlightCount > 0 || !caughtUpOnce ||',
         replace: 'if (!caughtUpOnce ||',
+      },
+    ],
+  },
+  {
+    name: 'serve before the baseline level is logged',
+    patches: [
+      {
+        file: 'src/node/shard/replication/format-level.ts',
+        find: 'if (ownership.logged && formatLevel >= BASELINE_LEVEL) return true;',
+        replace: 'if (ownership.logged || formatLevel < BASELINE_LEVEL) return true;',
       },
     ],
   },

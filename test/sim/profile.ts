@@ -3,7 +3,7 @@
  * run may use only a subset of the fault kinds, so that runs differ.
  */
 import type { Prng } from '#base/prng.ts';
-import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
+import { BASELINE_LEVEL, FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import type { MemberLimits } from '#node/shard/options.ts';
 import type { WorkloadOptions } from './clients/workload.ts';
 import type { Kind } from './parts/member.ts';
@@ -83,7 +83,7 @@ export function drawProfile(seed: number, random: Prng): Profile {
     maxBatchBytes: one(random, [1 << 20, 1 << 20, 400, 1000]),
     maxStallMs: one(random, [300, 2000]),
     // Some shards are in the middle of an upgrade. A member that restarts runs the newest version.
-    formatLevel: seed % 4 === 2 ? 0 : FORMAT_LEVEL,
+    formatLevel: seed % 4 === 2 ? BASELINE_LEVEL : FORMAT_LEVEL,
     database: seed % 8 === 5 ? 3 : 0,
     retainsLog: seed % 5 === 4,
     ioThreads: seed % 7 === 3 || seed % 7 === 5,

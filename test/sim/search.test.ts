@@ -123,22 +123,6 @@ test('W6: a search never returns a write that is undone', () => {
   expect(ask(shard, later, ...COUNT.split(' '))).toEqual([0]);
 });
 
-test('JSON documents do not migrate to a shard of an older release', () => {
-  const cluster = new SimCluster(HALVES, { seed: 1, formatLevel: 5 });
-  cluster.ready();
-  const [first, second] = cluster.shards;
-  for (const { id } of first.members) first.formatLevels.set(id, 6);
-  cluster.pass(1000);
-  expect(on(first, 'JSON.SET {k} $ 1')).toBe('OK');
-  const migration = first.ready().member?.slotMigration;
-  migration?.migrations.setGoal([{ shard: second.name, slots: [[7600, 7700]] }]);
-  cluster.pass(1000);
-  expect(migration?.status().lastFailure?.reason).toContain('older version');
-  for (const { id } of second.members) second.formatLevels.set(id, 6);
-  cluster.pass(3000);
-  expect(on(second, 'JSON.GET {k}')).toBe('1');
-});
-
 test.each([1, 2, 3, 4])(
   'searches agree with the model through faults and migrations (seed %i)',
   (seed) => {

@@ -2,7 +2,6 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { MAX_STORED_SCRIPT_BYTES, MAX_STORED_SCRIPTS } from '#storage/keyspace/stored-scripts.ts';
-import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 import { ask, pass } from './clients/ask.ts';
 import { ClusterClient } from './migration/movers.ts';
 import { SimCluster } from './parts/cluster.ts';
@@ -91,17 +90,6 @@ test('W6: no client gets a reply for a script that is not committed, and the scr
   pass(shard, 2000);
   expect(stored(primary)).toEqual([]);
   expect(primary.digest()).toEqual(next.digest());
-});
-
-test('with members of an older version, a script is cached at once and stored after the upgrade', () => {
-  const { shard, primary, replica, client } = start({ seed: 95, formatLevel: 5 });
-  expect(ask(shard, client, 'SCRIPT', 'LOAD', ONE)).toBe(sha1(ONE));
-  expect(ask(shard, client, 'EVALSHA', sha1(ONE), '0')).toBe(1);
-  pass(shard, 1000);
-  expect(stored(primary)).toEqual([]);
-  for (const { id } of shard.members) shard.formatLevels.set(id, FORMAT_LEVEL);
-  pass(shard, 1000);
-  expect(stored(replica)).toEqual([sha1(ONE)]);
 });
 
 test('SCRIPT FLUSH and SCRIPT LOAD during CLIENT PAUSE WRITE survive a failover before the pause ends', () => {

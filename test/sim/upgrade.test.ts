@@ -1,6 +1,6 @@
 /** Tests a shard with members of two versions. An older member must receive nothing that it cannot read. */
 import { expect, test } from 'vitest';
-import { FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
+import { BASELINE_LEVEL, FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
 import { readVersion } from '#storage/snapshot/format.ts';
 import { pass } from './clients/ask.ts';
 import type { SimConnection } from './clients/client.ts';
@@ -35,8 +35,25 @@ function levels(shard: SimShard): (number | undefined)[] {
   return shard.members.map(({ member }) => member?.formatLevel);
 }
 
-test('no new format is written until every member can read it; then slot ownership is logged', () => {
-  const shard = new SimShard({ seed: 61, formatLevel: 0, limits: { snapshotLogBytes: 4096 } });
+test('a shard logs its slots and the baseline level before it serves, even while a member is down', () => {
+  const shard = new SimShard({ seed: 60 });
+  const [, , log] = shard.members;
+  shard.crash(log);
+  const isServing = ({ member }: SimMember): boolean => member?.state === 'primary';
+  expect(shard.world.runUntilDone(() => shard.members.some(isServing), 10_000)).toBe(true);
+  const member = shard.members.find(isServing)?.member;
+  expect([member?.formatLevel, member?.ownership.logged]).toEqual([BASELINE_LEVEL, true]);
+  shard.start(log);
+  pass(shard, 3000);
+  expect(levels(shard)).toEqual([FORMAT_LEVEL, FORMAT_LEVEL, FORMAT_LEVEL]);
+});
+
+test('no new format is written until every member can read it', () => {
+  const shard = new SimShard({
+    seed: 61,
+    formatLevel: BASELINE_LEVEL,
+    limits: { snapshotLogBytes: 4096 },
+  });
   const primary = shard.ready();
   const client = shard.connect(primary);
   const [first, second, log] = shard.members;
@@ -46,10 +63,9 @@ test('no new format is written until every member can read it; then slot ownersh
   };
   for (const node of [first, second]) {
     writeAndWait();
-    expect(shard.members.map(levelOn)).toEqual([0, 0, 0]);
-    expect(shard.members.map(versionAt)).toEqual([1, 1, 1]);
-    expect(logged(shard)).toEqual([false, false, false]);
-    expect(levels(shard)).toEqual([0, 0, 0]);
+    expect(Math.max(...shard.members.map(levelOn))).toBeLessThanOrEqual(BASELINE_LEVEL);
+    expect(shard.members.map(versionAt)).toEqual(shard.members.map(() => BASELINE_LEVEL + 1));
+    expect(levels(shard)).toEqual([BASELINE_LEVEL, BASELINE_LEVEL, BASELINE_LEVEL]);
     shard.formatLevels.set(node.id, FORMAT_LEVEL);
   }
   shard.crash(log);
@@ -58,7 +74,7 @@ test('no new format is written until every member can read it; then slot ownersh
   pass(shard, 1500);
   // A member that is down could restart with a different version.
   write(shard, client, 1);
-  expect(logged(shard)).toEqual([false, false, undefined]);
+  expect(levels(shard)).toEqual([BASELINE_LEVEL, BASELINE_LEVEL, undefined]);
   shard.start(log);
   pass(shard, 3000);
   expect(logged(shard)).toEqual([true, true, true]);
@@ -79,7 +95,7 @@ test('no new format is written until every member can read it; then slot ownersh
 });
 
 test('a downgraded member stops replicating, and catches up after it is upgraded again', () => {
-  const shard = new SimShard({ seed: 62, formatLevel: 0 });
+  const shard = new SimShard({ seed: 62, formatLevel: BASELINE_LEVEL });
   const primary = shard.ready();
   const client = shard.connect(primary);
   const replica = shard.members.find((node) => node.kind === 'data' && node !== primary);
@@ -94,13 +110,13 @@ test('a downgraded member stops replicating, and catches up after it is upgraded
   // Let the cut link drop the frames in flight.
   pass(shard, 5);
   shard.crash(replica);
-  shard.formatLevels.set(replica.id, 0);
+  shard.formatLevels.set(replica.id, BASELINE_LEVEL);
   shard.network.heal();
   shard.start(replica);
   write(shard, client, 20);
   pass(shard, 2000);
   expect(levelOn(primary)).toBe(FORMAT_LEVEL);
-  expect(levelOn(replica)).toBe(0);
+  expect(levelOn(replica)).toBe(BASELINE_LEVEL);
   expect(replica.disk.lastIndex).toBe(before);
   expect(replica.member?.raft.leaderId).toBe(primary.id);
   const reports = primary.events.filter((event) => event.endsWith(`${replica.name} is too old`));
@@ -108,5 +124,5 @@ test('a downgraded member stops replicating, and catches up after it is upgraded
   shard.formatLevels.set(replica.id, FORMAT_LEVEL);
   pass(shard, 2000);
   expect(replica.digest()).toEqual(primary.digest());
-  expect(replica.member?.ownership.logged).toBe(true);
+  expect(replica.member?.formatLevel).toBe(FORMAT_LEVEL);
 });

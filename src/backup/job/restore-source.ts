@@ -4,6 +4,7 @@
  */
 import { SEARCH_INDEXES } from '#api/omissions.ts';
 import type { SlotRange } from '#base/slot.ts';
+import { BASELINE_LEVEL } from '#protocol/log/entry.ts';
 import { indexMemoryFor, memoryFor, wholePartsIn } from '#protocol/backup/fit.ts';
 import { PROCESS_UNIT } from '#storage/process-unit.ts';
 import { cutAtMs, type Manifest, type Part, totalsOf } from '#protocol/backup/manifest.ts';
@@ -193,7 +194,7 @@ export async function openRdb(
     searchNames: [...new Set(plan.files.flatMap(({ searchNames }) => searchNames))],
     hasIndexes: false,
     totalBytes: plan.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
-    heads: [{ shardTimeMs: plan.nowMs, formatLevel: plan.formatLevel, libraries: plan.libraries }],
+    heads: [{ shardTimeMs: plan.nowMs, formatLevel: BASELINE_LEVEL, libraries: plan.libraries }],
     fileLibraries: plan.files.map(({ libraries }) => libraries),
     engineVersion: null,
     furtherKeys: databases.reduce((sum, { number, keys }) => (number === 0 ? sum : sum + keys), 0),

@@ -47,14 +47,7 @@ type ValueTypes = 'apiOf' | 'hashes' | 'lists' | 'sets' | 'sortedSets' | 'stream
 type Parts =
   'captures' | 'events' | 'indexCatalog' | 'libraries' | 'random' | 'scratch' | 'statistics';
 type State =
-  | 'expiryCutoffMs'
-  | 'hasCompactEffects'
-  | 'isLfu'
-  | 'isReplicating'
-  | 'keepsExpired'
-  | 'limits'
-  | 'nowMs'
-  | 'role';
+  'expiryCutoffMs' | 'isLfu' | 'isReplicating' | 'keepsExpired' | 'limits' | 'nowMs' | 'role';
 type Memory = 'heldBytes' | 'hotBytes' | 'memoryBytes';
 
 export interface KeyspacePort

@@ -84,12 +84,12 @@ export function mayMove({ keyspace, node, reply }: CommandContext, bytes: number
 
 /** Size of the effects on `count` elements with `bytes` of content, in the key in argument `keyAt`. */
 export function effectBytesOf(
-  { args, keyspace }: Pick<CommandContext, 'args' | 'keyspace'>,
+  { args }: Pick<CommandContext, 'args'>,
   keyAt: number,
   count: number,
   bytes: number,
 ): number {
-  const keys = keyspace.hasCompactEffects ? 1 + Math.ceil((count - 1) / MAX_SERIES_COUNT) : count;
+  const keys = 1 + Math.ceil((count - 1) / MAX_SERIES_COUNT);
   return bytes + count * EFFECT_BYTES + keys * args.length(keyAt);
 }
 

@@ -98,8 +98,6 @@ export interface NodePort {
   readonly zone: string;
   /** False in standalone mode, in which clients see a single Redis without slots. */
   readonly clusterMode: boolean;
-  /** The highest format level that every member of the shard reads. */
-  readonly formatLevel: number;
   readonly users: UserTable;
   readonly aclLog: AclLog;
   /** Statistics of the commands that have run on this member. */

@@ -211,10 +211,10 @@ export interface CommandSpec {
   readonly channels?: ChannelSpec | undefined;
   readonly scope: ReplyScope;
   /**
-   * The format level of the data that the command can create. The command is rejected until every member of the shard
-   * can read that level.
+   * The format level of the data that the command can create, if it is above the baseline. The command is rejected
+   * until every member of the shard can read that level.
    */
-  readonly formatLevel?: 2 | 3 | 6 | 7 | undefined;
+  readonly formatLevel?: 9 | undefined;
   readonly arguments?: readonly ArgumentDoc[] | undefined;
   readonly tips?: readonly string[] | undefined;
   /** The text of a HELP subcommand. */

@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest';
 import { latin1 } from '#base/bytes.ts';
 import { distanceBetween } from '#engine/geo/distance.ts';
-import { formatLevelOf, parseSchema } from './schema/parse.ts';
 import { IndexHarness, vectorOf } from './testing/index-harness.ts';
 
 const vectorField = (type: string, algorithm = 'FLAT') =>
@@ -132,20 +131,6 @@ test.each(['FLAT', 'HNSW'])(
     expect(harness.index.statistics().vectors).toBe(6);
   },
 );
-
-test.each<readonly [string, number]>([
-  ['SCORE 0.5 NOHL SCHEMA t TEXT phonetic TAG n NUMERIC', 6],
-  [`SCHEMA v ${vectorField('FLOAT32')}`, 6],
-  [`SCHEMA v ${vectorField('FLOAT64')}`, 7],
-  ['SCHEMA g GEO', 7],
-  ['SCHEMA g GEOSHAPE FLAT', 7],
-  ['SCHEMA t TEXT PHONETIC dm:en', 7],
-  ...['LANGUAGE german', 'FILTER 1', 'LANGUAGE_FIELD l', 'SCORE_FIELD s', 'PAYLOAD_FIELD p'].map(
-    (option) => [`${option} SCHEMA t TEXT`, 7] as const,
-  ),
-])('the definition %s needs format level %i', (definition, level) => {
-  expect(formatLevelOf(parseSchema(definition.split(' ')))).toBe(level);
-});
 
 test('the FILTER of an index compares NUMERIC fields as numbers', () => {
   const harness = new IndexHarness('FILTER @a>@b SCHEMA a NUMERIC b NUMERIC');

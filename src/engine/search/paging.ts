@@ -1,6 +1,5 @@
 /** Runs a command that skips rows in two passes, so that it loads only the fields of the rows that it returns. */
 import type { Task } from './distributed/job.ts';
-import { SearchError } from './errors.ts';
 import { type Merged, type Pass, WHOLE } from './plans/plan.ts';
 import { identityOf } from './results/values.ts';
 
@@ -18,23 +17,11 @@ const MAX_KEY_BYTES = 1024 * 1024;
  */
 export function* runPage(run: RunPass): Task<Merged> {
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
-    const ranking = yield* rank(run);
-    if (ranking === null) break;
-    const { keys = [], sortValues = [], total } = ranking;
+    const { keys = [], sortValues = [], total } = yield* run({ kind: 'rank' });
     if (keys.reduce((bytes, key) => bytes + key.length + 4, 0) > MAX_KEY_BYTES) break;
     const page = yield* run({ kind: 'load', keys, total });
     if (page.keys?.length !== keys.length) continue;
     if (identityOf(page.sortValues ?? []) === identityOf(sortValues)) return page;
   }
   return yield* run(WHOLE);
-}
-
-/** Returns null on an error, because a shard of an older version refuses this pass. Any other error occurs again. */
-function* rank(run: RunPass): Task<Merged | null> {
-  try {
-    return yield* run({ kind: 'rank' });
-  } catch (error) {
-    if (error instanceof SearchError) return null;
-    throw error;
-  }
 }

@@ -313,10 +313,6 @@ export class MemberAdmin implements AdminHandler {
         refuse('Following', 'the shard follows another database; promote it first'),
       );
     }
-    if (to.length > 0 && !member.slotMigration.mayBegin) {
-      const message = 'a member of this shard runs a version that does not support slot migration';
-      return Promise.resolve(refuse('OlderMembers', message));
-    }
     member.slotMigration.migrations.setGoal(to.filter((goal) => goal.shard !== shard));
     return Promise.resolve({ ok: {} });
   }

@@ -182,8 +182,6 @@ class GossipNetwork {
   readonly nodes = new Map<string, { map: SlotMap; gossip: Gossip; changes: number }>();
   queue: { from: string; to: string; bytes: Uint8Array }[] = [];
   readonly random: Prng;
-  /** The members that receive digests instead of summaries. */
-  readonly older = new Set<string>();
 
   constructor(count: number, random: Prng) {
     this.random = random;
@@ -200,7 +198,6 @@ class GossipNetwork {
           send: (to, bytes) => this.queue.push({ from: id, to, bytes }),
           linked: () => ids.filter((other) => other !== id),
           isLinked: (other) => other !== id,
-          readsSummaries: (other) => !this.older.has(other),
           changed: () => entry.changes++,
         },
       });
@@ -277,13 +274,6 @@ test('a node sends three summaries per second after a change, and later one in f
   });
   expect(sentPerNode.slice(0, 5)).toEqual([3, 3, 3, 3, 3]);
   expect(sentPerNode.slice(5).reduce((sum, one) => sum + one)).toBe(2);
-});
-
-test('a member of an older version receives a digest instead of a summary', () => {
-  const network = new GossipNetwork(2, new Prng(SEED));
-  network.older.add('node-1');
-  network.node(0).gossip.tick(0);
-  expect(network.queue.map(({ bytes }) => [...bytes])).toEqual([[2, 0, 0, 0, 0]]);
 });
 
 test('a new link synchronizes descriptors immediately in both directions', () => {

@@ -34,8 +34,6 @@ export interface GossipPorts {
   /** Returns the memberIds of the linked members, excluding this member. */
   linked(): readonly string[];
   isLinked(memberId: string): boolean;
-  /** Returns false for a member of an older version, which ignores a SUMMARY. */
-  readsSummaries(memberId: string): boolean;
   /** Called when a descriptor from another member has changed the slot map. */
   changed(descriptor: ShardDescriptor): void;
 }
@@ -88,7 +86,7 @@ export class Gossip {
     for (let i = 0; i < count; i++) {
       const chosen = i + random.below(linked.length - i);
       [linked[i], linked[chosen]] = [linked[chosen], linked[i]];
-      this.#startComparison(linked[i]);
+      ports.send(linked[i], this.#ownSummary());
     }
   }
 
@@ -101,7 +99,7 @@ export class Gossip {
     const own = map.shard(shard);
     if (own !== undefined) ports.send(memberId, encodeUpdate([own]));
     this.#calmRounds = 0;
-    if (ports.linked().length <= FANOUT) this.#startComparison(memberId);
+    if (ports.linked().length <= FANOUT) ports.send(memberId, this.#ownSummary());
   }
 
   /** Handles a message from another member. Throws {@link DescriptorError} or `TruncatedError` if it is malformed. */
@@ -121,14 +119,6 @@ export class Gossip {
     const { ports } = this.#options;
     const bytes = encodeUpdate([descriptor]);
     for (const memberId of ports.linked()) ports.send(memberId, bytes);
-  }
-
-  #startComparison(memberId: string): void {
-    const { map, ports } = this.#options;
-    ports.send(
-      memberId,
-      ports.readsSummaries(memberId) ? this.#ownSummary() : encodeDigest(map, DIGEST),
-    );
   }
 
   #ownSummary(): Uint8Array {

@@ -10,7 +10,7 @@ import { RETRANSMIT_MS } from './timing.ts';
 
 /** Bytes digested in one step, before clients are served again. */
 const STEP_BYTES = 256 * 1024;
-/** The timeout for the target's first reply. A target of an older version never replies. */
+/** The timeout for the target's first reply. A round is only an optimization, so a lost frame must not delay it. */
 const ANSWER_MS = 20;
 /** The timeout after the target has reported that it is still digesting. */
 const TRUSTED_MS = 1000;

@@ -17,12 +17,7 @@ test.each([true, false])('an offer carries isScaleIn=%s', (isScaleIn) => {
   expect(decodeFrame(encodeFrame({ ...OFFER, isScaleIn }))).toEqual({ ...OFFER, isScaleIn });
 });
 
-test('an offer of 0.2.0, which ends after the scripts, is not a scale-in', () => {
-  const bytes = encodeFrame({ ...OFFER, isScaleIn: true }).slice(0, -9);
-  expect(decodeFrame(bytes)).toEqual({ ...OFFER, isScaleIn: false, indexBytes: 0 });
-});
-
-test('`prepare` carries the index memory, which is 0 in a frame of 0.2.0', () => {
+test('`prepare` carries the index memory', () => {
   const prepare = {
     type: 'prepare',
     from: '0001',
@@ -37,5 +32,4 @@ test('`prepare` carries the index memory, which is 0 in a frame of 0.2.0', () =>
   } as const;
   const bytes = encodeFrame(prepare);
   expect(decodeFrame(bytes)).toEqual(prepare);
-  expect(decodeFrame(bytes.slice(0, -8))).toEqual({ ...prepare, indexBytes: 0 });
 });

@@ -37,9 +37,9 @@ export interface Offer extends Named, Span {
   readonly epoch: number;
   /** The source's function libraries if the target has no slots yet and so has never received any. Otherwise empty. */
   readonly libraries: Uint8Array;
-  /** The source's stored scripts, under the same condition. Members below format level 6 omit and ignore this field. */
+  /** The source's stored scripts, under the same condition. */
   readonly scripts: Uint8Array;
-  /** Selects the target's memory limit (import-memory.ts). Members of 0.2.0 omit and ignore this field. */
+  /** Selects the target's memory limit (import-memory.ts). */
   readonly isScaleIn: boolean;
   /** See {@link Prepare.indexBytes}. */
   readonly indexBytes: number;
@@ -59,11 +59,11 @@ export interface Prepare extends Named {
   readonly keys: number;
   readonly digest: string;
   readonly shardTimeMs: number;
-  /** The source's catalog of search indexes. Members below format level 6 omit and ignore this field. */
+  /** The source's catalog of search indexes. */
   readonly indexCatalog: Uint8Array;
-  /** Identifies the source's change captures. Members below format level 8 omit and ignore this field. */
+  /** Identifies the source's change captures. */
   readonly captures: string;
-  /** The memory that the keys take in search indexes. Members of 0.2.0 omit and ignore this field. */
+  /** The memory that the keys take in search indexes. */
   readonly indexBytes: number;
 }
 
@@ -75,7 +75,7 @@ export interface DecisionFrame extends Named {
 export interface Taken extends Named {
   readonly type: 'taken';
   readonly pieces: number;
-  /** The target's format level. Members below level 6 omit and ignore this field, which then counts as 0. */
+  /** The target's format level. */
   readonly formatLevel: number;
 }
 
@@ -181,9 +181,9 @@ export function decodeFrame(bytes: Uint8Array): MigrationFrame | null {
       const span = readSpan(reader);
       const epoch = reader.uint53();
       const libraries = reader.block();
-      const scripts = reader.left > 0 ? reader.block() : new Uint8Array(0);
-      const isScaleIn = reader.left > 0 && reader.uint8() === 1;
-      const indexBytes = reader.left > 0 ? reader.uint53() : 0;
+      const scripts = reader.block();
+      const isScaleIn = reader.uint8() === 1;
+      const indexBytes = reader.uint53();
       return { type, ...name, ...span, epoch, libraries, scripts, isScaleIn, indexBytes };
     }
     case 'piece': {
@@ -199,19 +199,14 @@ export function decodeFrame(bytes: Uint8Array): MigrationFrame | null {
         keys: reader.uint53(),
         digest: reader.string(),
         shardTimeMs: reader.float64(),
-        indexCatalog: reader.left > 0 ? reader.block() : new Uint8Array(0),
-        captures: reader.left > 0 ? reader.string() : '',
-        indexBytes: reader.left > 0 ? reader.uint53() : 0,
+        indexCatalog: reader.block(),
+        captures: reader.string(),
+        indexBytes: reader.uint53(),
       };
     case 'decision':
       return { type, ...name, released: reader.uint8() === 1 };
     case 'taken':
-      return {
-        type,
-        ...name,
-        pieces: reader.uint53(),
-        formatLevel: reader.left > 0 ? reader.uint8() : 0,
-      };
+      return { type, ...name, pieces: reader.uint53(), formatLevel: reader.uint8() };
     case 'digest':
     case 'digesting':
     case 'digested':

@@ -10,8 +10,6 @@ export interface Copy {
   readonly keys: number;
   /** True if the copy cannot progress while clients write to its slots. */
   readonly needsWritePause: boolean;
-  /** The format level that the target needs for the effects so far; 0 if every target can read them. */
-  readonly formatLevel: number;
   forward(bytes: Uint8Array, start: number, end: number): void;
   /** The copy waits for the data tier, which wakes the member afterward. */
   readonly isWaiting?: boolean;
@@ -62,8 +60,8 @@ export interface MigrationHost {
   isConfirmedLeader(): boolean;
   /** True if a checkpoint is due. It is false while its snapshot is being written. */
   readonly checkpointIsDue: boolean;
-  /** True if all members of the shard can read migration entries. */
-  readonly mayBegin: boolean;
+  /** True if the shard follows another database, and therefore neither exports nor imports slots. */
+  readonly isFollowing: boolean;
   readonly formatLevel: number;
   /** True if no further export should start yet. */
   readonly holdsSlots: boolean;
@@ -100,9 +98,7 @@ export interface MigrationHost {
   takeScripts(scripts: Uint8Array): void;
   /** Returns the encoded catalog of search indexes, or null while its last change is uncommitted. */
   committedCatalog(): Uint8Array | null;
-  /** The format level that the target needs for the catalog; 0 if every target can read it or ignores it. */
-  readonly catalogLevel: number;
-  /** Identifies the shard's change captures; '' if it has none, or cannot run them yet. */
+  /** Identifies the shard's change captures; '' if it has none. */
   readonly captureSignature: string;
   /** Installs the catalog if it is newer than this shard's. */
   takeCatalog(catalog: Uint8Array): void;

@@ -279,8 +279,8 @@ export class Migrations {
   }
 
   #startNext(nowMs: number): void {
-    const { mayBegin, checkpointIsDue } = this.#host;
-    if (this.#goal.length === 0 || !mayBegin || checkpointIsDue || this.#host.holdsSlots) return;
+    const { isFollowing, checkpointIsDue } = this.#host;
+    if (this.#goal.length === 0 || isFollowing || checkpointIsDue || this.#host.holdsSlots) return;
     if (nowMs < this.#retryAtMs) return;
     const order = this.#nextSlice();
     if (order === null) {

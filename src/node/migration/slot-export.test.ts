@@ -11,7 +11,7 @@ test('while either shard is digesting, reads continue and the two-second timeout
   slotExport.run(0);
   apply(proposed[0]);
   slotExport.run(0);
-  slotExport.receive({ type: 'taken', ...NAME, formatLevel: 6, pieces: 0 }, 0);
+  slotExport.receive({ type: 'taken', ...NAME, formatLevel: 8, pieces: 0 }, 0);
   slotExport.run(0);
   for (let nowMs = 0; nowMs <= 6000; nowMs += 200) {
     isDigested = nowMs >= 3000;
@@ -33,7 +33,6 @@ test.for([32_000, 1 << 20])(
     let loads = 0;
     host.keys.copySlots = (_first, _last, out) => ({
       keys: 0,
-      formatLevel: 0,
       needsWritePause: true,
       forward: () => {},
       step: () => {
@@ -49,7 +48,7 @@ test.for([32_000, 1 << 20])(
     slotExport.run(0);
     apply(proposed[0]);
     slotExport.run(0);
-    slotExport.receive({ type: 'taken', ...NAME, formatLevel: 6, pieces: 0 }, 0);
+    slotExport.receive({ type: 'taken', ...NAME, formatLevel: 8, pieces: 0 }, 0);
     for (let run = 0; run < 3; run++) slotExport.run(0);
     const pieces = sent.filter((frame) => frame.type === 'piece');
     expect(pieces).toHaveLength(3 * Math.ceil(loadBytes / maxEntryBytes));
@@ -60,17 +59,13 @@ test.for([32_000, 1 << 20])(
 );
 
 test.each([
-  [6, 'shard 0001 has members of an older version, which cannot store the search indexes', false],
-  [7, '', true],
+  [7, 'shard 0001 has not reached format level 8 yet', false],
+  [8, '', true],
 ])(
-  'a catalog of level 7 is offered only to a target that reads it (level %i)',
+  'slots migrate only to a target that has announced the baseline (level %i)',
   (formatLevel, failure, isSent) => {
     const { host, apply, proposed, sent } = testHost(true);
-    const slotExport = new SlotExport(
-      { ...host, catalogLevel: 7 },
-      { first: 0, last: 9, to: '0001', isScaleIn: false },
-      0,
-    );
+    const slotExport = new SlotExport(host, { first: 0, last: 9, to: '0001', isScaleIn: false }, 0);
     slotExport.run(0);
     apply(proposed[0]);
     slotExport.run(0);

@@ -23,7 +23,7 @@
 import { ByteWriter } from '#base/bytes.ts';
 import { unreachable } from '#base/invariant.ts';
 import type { Steps } from '#base/steps.ts';
-import { CAPTURE_LEVEL } from '#protocol/capture/definition.ts';
+import { BASELINE_LEVEL } from '#protocol/log/entry.ts';
 import { DigestRound } from './digest-round.ts';
 import { encodeMigrationEntry, type Span } from '#protocol/slots/entries.ts';
 import type { MigrationFrame } from './frames.ts';
@@ -112,7 +112,6 @@ export class SlotExport {
   /** The digest round of the current phase. */
   #round: DigestRound | null = null;
   #isPrepared = false;
-  #targetFormatLevel = 0;
 
   constructor(
     host: MigrationHost,
@@ -206,8 +205,10 @@ export class SlotExport {
     if (frame.type === 'refused') {
       this.#abort(frame.reason);
     } else if (frame.type === 'taken') {
-      this.#targetFormatLevel = frame.formatLevel;
-      if (this.phase === 'offering') this.#begin();
+      // A primary of 0.3.0 serves below the baseline level until all its members have been reachable at once.
+      if (frame.formatLevel < BASELINE_LEVEL)
+        this.#abort(`shard ${this.slice.to} has not reached format level ${BASELINE_LEVEL} yet`);
+      else if (this.phase === 'offering') this.#begin();
       else this.#taken(frame.pieces);
     } else if (frame.type === 'prepared' && this.phase === 'settling' && this.#isPrepared) {
       this.phase = 'deciding';
@@ -308,23 +309,8 @@ export class SlotExport {
     return load.subarray(0, piece.length);
   }
 
-  /** An older target would have no search indexes, or would omit events. */
-  #abortsForOlderTarget(): boolean {
-    const level = this.#targetFormatLevel;
-    let content = '';
-    if (this.#host.captureSignature !== '' && CAPTURE_LEVEL > level) content = 'change events';
-    if (this.#host.catalogLevel > level) content = 'the search indexes';
-    if ((this.#copy?.formatLevel ?? 0) > level) content = 'these keys';
-    if (content === '') return false;
-    this.#abort(
-      `shard ${this.slice.to} has members of an older version, which cannot store ${content}`,
-    );
-    return true;
-  }
-
   #sendPieces(nowMs: number): void {
     const { committedBatch } = this.#host;
-    if (this.#abortsForOlderTarget()) return;
     // Retransmit if no piece has been acknowledged for a while.
     if (this.#sent > 0 && nowMs - this.#takenMs > RETRANSMIT_MS) this.#sent = 0;
     while (this.#sent < this.#pieces.length) {
@@ -400,7 +386,7 @@ export class SlotExport {
     const { first, last } = this.slice;
     if (nowMs - this.#sentMs < RETRANSMIT_MS && this.#isPrepared) return;
     const indexCatalog = this.#host.committedCatalog();
-    if (indexCatalog === null || this.#abortsForOlderTarget()) return;
+    if (indexCatalog === null) return;
     if (!this.#isPrepared) this.#sentMs = Number.NEGATIVE_INFINITY;
     this.#isPrepared = true;
     const { keys, shardTimeMs } = this.#host;

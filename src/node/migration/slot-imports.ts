@@ -202,7 +202,7 @@ export class SlotImports {
 
   #offered(offer: Offer, nowMs: number): void {
     const { from, number, first, last, epoch, libraries, scripts } = offer;
-    const { ledger, appliedIndex, checkpointIsDue, mayBegin } = this.#host;
+    const { ledger, appliedIndex, checkpointIsDue, isFollowing } = this.#host;
     const name = importKey(from, number);
     const coming = ledger.coming.get(name);
     const progress = this.#progress.get(name);
@@ -218,7 +218,7 @@ export class SlotImports {
     }
     let reason: string;
     if (ledger.retired) reason = 'the target shard is retired';
-    else if (!mayBegin) reason = 'the target shard has members of an older version';
+    else if (isFollowing) reason = 'the target shard follows another database';
     else reason = this.#memory.whyRefused(offer, nowMs);
     if (reason !== '') {
       this.#refuse(from, number, reason);

@@ -13,6 +13,4 @@ export function handshakeBytes(path: IoPath): number {
 }
 
 /** The cost of a proxied client's stream on each of the two members. */
-export function proxyStreamBytes(isTunneled: boolean): number {
-  return isTunneled ? 8 * KIB : 128 * KIB;
-}
+export const PROXY_STREAM_BYTES = 8 * KIB;

@@ -3,6 +3,7 @@
  * identity and addresses. It is JSON, so that a newer member can add fields that an older one ignores.
  */
 import { text, utf8 } from '#base/bytes.ts';
+import { BASELINE_LEVEL } from '#protocol/log/entry.ts';
 
 /** The version of the framing and frame types. It must be the same on both sides. */
 export const PEER_PROTOCOL = 1;
@@ -18,18 +19,12 @@ export interface PeerIdentity {
   readonly host: string;
   readonly peerPort: number;
   readonly clientPort: number;
-  /** The port of the heartbeat thread, or 0 for an older version that has none. */
+  /** The port of the heartbeat thread. */
   readonly pulsePort: number;
   /** The Sentinel port, or 0 if there is none. */
   readonly sentinelPort: number;
-  /** The highest log format level that the member can read, or 0 for an older version. */
+  /** The highest log format level that the member can read. */
   readonly formatLevel: number;
-  /** True if the member accepts Pub/Sub messages from peers; false for an older version. */
-  readonly takesMessages: boolean;
-  /** True if the member supports silent links (`liveness.ts`) and gossip summaries; false for an older version. */
-  readonly allowsSilence: boolean;
-  /** True if the member accepts proxied clients through a tunnel; false for an older version. */
-  readonly takesTunnels: boolean;
   /**
    * The purpose of the link (`pulse` is a heartbeat link). It keeps a heartbeat link to a wrong address from replacing
    * a peer link.
@@ -40,8 +35,11 @@ export interface PeerIdentity {
 /** Larger hellos are refused before they are read. */
 export const MAX_HELLO_BYTES = 16 * 1024;
 
+/** Members of 0.3.0 treat an absent capability as false. */
+const CAPABILITIES = { takesMessages: true, allowsSilence: true, takesTunnels: true };
+
 export function encodeHello(self: PeerIdentity): Uint8Array {
-  return utf8(JSON.stringify({ protocol: PEER_PROTOCOL, ...self }));
+  return utf8(JSON.stringify({ protocol: PEER_PROTOCOL, ...CAPABILITIES, ...self }));
 }
 
 /** Returns the peer's identity, or the reason for refusing the link. */
@@ -57,11 +55,12 @@ export function decodeHello(
   }
   if (typeof hello !== 'object' || hello === null) return { refusal: 'hello is not an object' };
   const { protocol, clusterId, shard, memberId, name, kind, host, peerPort, clientPort } = hello;
-  // Older versions omit these fields.
-  const { pulsePort = 0, sentinelPort = 0, formatLevel = 0 } = hello;
-  const { takesMessages = false, allowsSilence = false, link = 'peer' } = hello;
+  const { pulsePort, sentinelPort, formatLevel, link } = hello;
   if (protocol !== PEER_PROTOCOL) {
     return { refusal: `protocol ${String(protocol)}, not ${PEER_PROTOCOL}` };
+  }
+  if (typeof formatLevel !== 'number' || formatLevel < BASELINE_LEVEL) {
+    return { refusal: `${String(name)} runs a version before 0.3.0; upgrade to 0.3.0 first` };
   }
   if (link !== self.link) return { refusal: `a ${String(link)} link, not a ${self.link} link` };
   if (clusterId !== self.clusterId) {
@@ -78,7 +77,6 @@ export function decodeHello(
   if (!isPort(peerPort) || !isPort(clientPort) || !isPort(pulsePort) || !isPort(sentinelPort)) {
     return { refusal: 'a port is missing' };
   }
-  if (typeof formatLevel !== 'number') return { refusal: 'formatLevel is not a number' };
   return {
     identity: {
       clusterId: self.clusterId,
@@ -92,9 +90,6 @@ export function decodeHello(
       pulsePort,
       sentinelPort,
       formatLevel,
-      takesMessages: takesMessages === true,
-      allowsSilence: allowsSilence === true,
-      takesTunnels: hello['takesTunnels'] === true,
       link: self.link,
     },
   };

@@ -182,7 +182,7 @@ export class Link implements StreamHandler {
 
   /** Requests a ping if the link is silent. With `spreadsAlarm`, the peer checks its own links too. */
   check(spreadsAlarm: boolean): void {
-    if (this.#state !== 'up' || this.identity?.allowsSilence !== true) return;
+    if (this.#state !== 'up') return;
     if (this.#liveness.check()) this.#queue(FRAME_PING_REQUEST, EMPTY);
     if (spreadsAlarm) this.#queue(FRAME_ALARM, EMPTY);
   }
@@ -246,8 +246,7 @@ export class Link implements StreamHandler {
     this.#state = 'up';
     this.upSinceMs = performance.now();
     const { self } = this.#options;
-    const { allowsSilence, shard } = hello.identity;
-    this.#liveness.isWatched = shard === self.shard || !allowsSilence || !self.allowsSilence;
+    this.#liveness.isWatched = hello.identity.shard === self.shard;
     if (!this.dialled) this.#queue(FRAME_HELLO, encodeHello(self));
     this.#owner.up(this);
   }

@@ -1,10 +1,10 @@
 /**
  * Decides when a link pings and when its peer counts as dead. TCP alone would need minutes to detect that.
  *
- * On a watched link, both sides send something in every tick. Links within a shard are watched, and so are links to
- * older versions. Links between shards are far more numerous and mostly idle, so they stay silent: a side pings only to
- * acknowledge other frames, and expects input only after it has sent such frames. It sends a ping request for that
- * purpose after a long silence, and in a check of all links.
+ * On a watched link, both sides send something in every tick. Links within a shard are watched. Links between shards
+ * are far more numerous and mostly idle, so they stay silent: a side pings only to acknowledge other frames, and
+ * expects input only after it has sent such frames. It sends a ping request for that purpose after a long silence, and
+ * in a check of all links.
  *
  * A link whose peer is overdue raises an alarm, upon which this member and its peers check all their links. Every
  * member thus finds a failure, although few were using their link to it. A check raises no further alarm.

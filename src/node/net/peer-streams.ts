@@ -12,8 +12,6 @@ const READ_BUDGET_BYTES = 2 * 1024 * 1024;
 
 export interface PeerStreamsOptions extends Endpoint {
   readonly transport: Transport;
-  /** The number of listening sockets. */
-  readonly width: number;
   readonly clusterId: string;
   /** Null for unauthenticated plaintext. */
   readonly tls: TlsFiles | null;
@@ -44,7 +42,7 @@ export class PeerStreams {
       failed: (error, remote) => refused(remote, `TLS handshake: ${error.message}`),
     });
     this.#options = options;
-    this.#listener = new Listener(options, (socket) => acceptor.begin(socket));
+    this.#listener = new Listener({ ...options, width: 1 }, (socket) => acceptor.begin(socket));
     this.#dialer = transport.dialer(settings);
     this.#stopWatching =
       tls?.onChange((certificates) => {

@@ -4,7 +4,7 @@ import { connect, createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 import { afterEach, expect, test } from 'vitest';
 import { PEER_FRAME_MESSAGE_COUNT } from '#node/shard/ports.ts';
-import { ByteWriter, utf8 } from '#base/bytes.ts';
+import { ByteWriter, text, utf8 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { SEED } from '#base/testing/seeds.ts';
 import { testTransport } from '#node/io/testing/paths.ts';
@@ -231,26 +231,31 @@ test('a wrong cluster, a wrong protocol and an invalid hello are refused with a 
   await a.until(() => a.events.includes('refused no hello'));
 });
 
-test('a member of an older version is linked; a newer hello includes the heartbeat port', async () => {
+test('a member of a version before 0.3.0 is refused, with the upgrade step', async () => {
+  const a = await new Member(1).listen();
+  const older = identityOf(3, { formatLevel: 7 });
+  const socket = await rawDial(a.port);
+  socket.write(frame(0, encodeHello(older)));
+  await a.until(() => a.events.some((event) => event.endsWith('upgrade to 0.3.0 first')));
+  expect(a.links.linked).toEqual([]);
+});
+
+test('a hello has the heartbeat port, and the capabilities that a member of 0.3.0 reads', async () => {
   const a = new Member(1);
   a.port = await a.links.listen(7777);
-  const seen: number[][] = [];
-  const up = a.linkUp.bind(a);
-  a.linkUp = (identity) => {
-    seen.push([identity.pulsePort, identity.formatLevel]);
-    up(identity);
-  };
-  const { pulsePort: _, formatLevel: __, link: ___, ...older } = identityOf(3);
   const socket = await rawDial(a.port);
-  socket.write(frame(0, encodeHello(older as PeerIdentity)));
-  await a.until(() => a.events.includes(`up ${older.name}`));
-  const b = await new Member(2).listen();
-  a.knows(b);
-  await settled(a, b);
-  expect(seen).toEqual([
-    [0, 0],
-    [16380, 1],
-  ]);
+  const hello = Promise.withResolvers<unknown>();
+  const reader = new FrameReader(10_000, (type, payload) => {
+    if (type === 0) hello.resolve(JSON.parse(text(payload)));
+  });
+  socket.on('data', (bytes: Buffer) => reader.push(bytes, 0, bytes.length));
+  socket.write(frame(0, encodeHello(identityOf(3))));
+  expect(await hello.promise).toMatchObject({
+    pulsePort: 7777,
+    takesMessages: true,
+    allowsSilence: true,
+    takesTunnels: true,
+  });
 });
 
 test('a connection without a hello is closed, and an oversized frame closes its link', async () => {
@@ -288,30 +293,32 @@ test('a link to another shard is silent, and closes when any member misses its p
   a.links.setMembers([{ name: b.name, shard: '0002', host: '127.0.0.1', port: b.port }]);
   await settled(a, b);
   const frozen = identityOf(3, { shard: '0003' });
-  const older = identityOf(4, { shard: '0003', allowsSilence: false });
-  const received = { [frozen.name]: [] as number[], [older.name]: [] as number[] };
+  const watched = identityOf(4, { shard: '0002' });
+  const received = { [frozen.name]: [] as number[], [watched.name]: [] as number[] };
   for (const [identity, port] of [
     [frozen, a.port],
     [frozen, b.port],
-    [older, b.port],
+    [watched, b.port],
   ] as const) {
     const socket = await rawDial(port);
     const reader = new FrameReader(10_000, (type) => {
       received[identity.name].push(type);
-      if (identity === older) socket.write(frame(FRAME_PING, new Uint8Array(0)));
+      if (identity === watched) socket.write(frame(FRAME_PING, new Uint8Array(0)));
     });
     socket.on('data', (bytes: Buffer) => reader.push(bytes, 0, bytes.length));
     socket.write(frame(0, encodeHello(identity)));
   }
-  // The pings to the older member count the ticks.
-  await expect.poll(() => received[older.name].length, { timeout: 20_000 }).toBeGreaterThan(4);
+  // The pings to the member of the same shard count the ticks.
+  await expect.poll(() => received[watched.name].length, { timeout: 20_000 }).toBeGreaterThan(4);
   // Each of the two members has sent its hello and its message count, and at most acknowledged the peer's hello.
   expect(received[frozen.name].length).toBeLessThanOrEqual(6);
   a.links.send(frozen.memberId, 1, utf8('unanswered'));
   await a.until(() => !a.links.isUp(frozen.memberId));
   await b.until(() => !b.links.isUp(frozen.memberId));
-  expect(b.links.linked).toEqual([a.memberId, older.memberId]);
-  expect(new Set(received[older.name])).toEqual(new Set([0, PEER_FRAME_MESSAGE_COUNT, FRAME_PING]));
+  expect(b.links.linked).toEqual([a.memberId, watched.memberId]);
+  expect(new Set(received[watched.name])).toEqual(
+    new Set([0, PEER_FRAME_MESSAGE_COUNT, FRAME_PING]),
+  );
 });
 
 test('frames that overflow the queue to a member that does not read are dropped and counted', async () => {
@@ -361,7 +368,7 @@ test.each(['plaintext', 'TLS'])(
   },
 );
 
-test('a newer link from the same member replaces the older one, which may be dead', async () => {
+test('a newer link from the same member replaces the watched one, which may be dead', async () => {
   const [a] = await members(1);
   const old = await rawDial(a.port);
   old.write(frame(0, encodeHello(identityOf(2))));

@@ -17,7 +17,6 @@ import type { PeerIdentity } from './hello.ts';
 import { hostAndPort } from './host-and-port.ts';
 import { Link } from './link.ts';
 import type { LinkOwner } from './link.ts';
-import { STORM_SOCKETS } from './listener.ts';
 import { QUIET_TICKS } from './liveness.ts';
 import { MessageLinks } from './pubsub/message-links.ts';
 import { PeerStreams } from './peer-streams.ts';
@@ -101,8 +100,6 @@ export class PeerLinks implements Peers, LinkOwner {
       transport,
       host,
       port,
-      // Clients that a member of 0.2.0 proxies also connect to a data member's peer port.
-      width: self.kind === 'data' && self.link === 'peer' ? STORM_SOCKETS : 1,
       clusterId: self.clusterId,
       tls,
       timeoutMs: options.dialTimeoutMs ?? DIAL_TIMEOUT_MS,
@@ -198,10 +195,6 @@ export class PeerLinks implements Peers, LinkOwner {
     return [...this.#links.values()].flatMap(({ identity }) => identity ?? []);
   }
 
-  identityOf(memberId: string): PeerIdentity | null {
-    return this.#links.get(memberId)?.identity ?? null;
-  }
-
   isUp(memberId: string): boolean {
     return this.#links.has(memberId);
   }
@@ -246,15 +239,11 @@ export class PeerLinks implements Peers, LinkOwner {
     return this.#links.get(memberId)?.peerAddress !== undefined && this.#options.tls !== null;
   }
 
-  /**
-   * Opens a stream for one proxied client: a channel of a tunnel, or a separate connection to a member of 0.2.0. Unless
-   * {@link canProxyTo} holds, it only returns false.
-   */
+  /** Opens a tunnel channel for one proxied client. Unless {@link canProxyTo} holds, it only returns false. */
   dialFor(memberId: string, done: (result: Stream | Error) => void): boolean {
     const link = this.#links.get(memberId);
     if (link === undefined || !this.canProxyTo(memberId)) return false;
-    if (link.identity?.takesTunnels === true) this.#tunnels.open(link, done);
-    else this.#streams.dial(link.peerAddress, done);
+    this.#tunnels.open(link, done);
     return true;
   }
 

@@ -108,7 +108,7 @@ interface Pair {
   readonly links: readonly PeerLinks[];
 }
 
-async function start(clientTls: boolean, takesTunnels = true): Promise<Pair> {
+async function start(clientTls: boolean): Promise<Pair> {
   const ca = await makeCa();
   const directory = writeTls(await issue(ca, [`holdfast://${CLUSTER}/member`]));
   cleanups.push(() => rmSync(directory, { recursive: true, force: true }));
@@ -119,7 +119,7 @@ async function start(clientTls: boolean, takesTunnels = true): Promise<Pair> {
     const made = new PeerLinks(
       {
         transport: testTransport(),
-        self: identityOf(number, { name: `member-${number}`, takesTunnels }),
+        self: identityOf(number, { name: `member-${number}` }),
         host: '127.0.0.1',
         port: 0,
         tls,
@@ -187,13 +187,12 @@ async function readAll(socket: Socket): Promise<string> {
   return Buffer.concat(chunks).toString('latin1');
 }
 
-for (const [kind, clientTls, takesTunnels] of [
-  ['plaintext', false, true],
-  ['TLS', true, true],
-  ['without a tunnel', false, false],
+for (const [kind, clientTls] of [
+  ['plaintext', false],
+  ['TLS', true],
 ] as const) {
   test(`every byte arrives once and in order, wherever proxying starts: ${kind} (seed ${SEED})`, async () => {
-    const { primary, replica, dial } = await start(clientTls, takesTunnels);
+    const { primary, replica, dial } = await start(clientTls);
     const random = new Prng(SEED);
     const socket = await dial();
     const reading = readAll(socket);
@@ -218,7 +217,7 @@ for (const [kind, clientTls, takesTunnels] of [
   });
 
   test(`backpressure propagates in both directions: ${kind}`, async () => {
-    const { primary, dial } = await start(clientTls, takesTunnels);
+    const { primary, dial } = await start(clientTls);
     const block = new Uint8Array(1 << 20).fill(0x3e);
     primary.onData = (connection) => connection.pause();
     const socket = await dial();

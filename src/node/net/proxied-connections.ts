@@ -1,5 +1,5 @@
 /**
- * Proxies client connections to another member. Each proxied client gets its own stream (`PeerLinks.dialFor`),
+ * Proxies client connections to another member. Each proxied client gets its own tunnel channel (`PeerLinks.dialFor`),
  * which starts with the client's identity (proxy-handshake.ts). Bytes are then relayed in both directions without being
  * parsed.
  *
@@ -22,21 +22,15 @@ import { Connection } from './connection.ts';
 import { FRAME_CLIENT, FRAME_HEADER_BYTES, writeFrame } from './frames.ts';
 import type { PeerLinks } from './peers.ts';
 import { encodeIntroduction } from './proxy-handshake.ts';
-import { proxyStreamBytes } from './connection-costs.ts';
+import { PROXY_STREAM_BYTES } from './connection-costs.ts';
 
-/** A side is not read while more than this many bytes are buffered for the other. */
+/** The other member is not read while more than this many bytes are buffered for the client. */
 const MAX_WAITING_BYTES = 64 * 1024;
 /**
- * If a client does not read, the serving member may disconnect it, but without a tunnel this member sees that only by
- * reading on. It therefore reads a little more at intervals, up to a limit.
+ * Further clients wait for their turn, so that the channels of five replicas stay below the other member's limit on
+ * connections without a hello.
  */
-const READ_AHEAD_EVERY_MS = 10_000;
-const READ_AHEAD_BYTES = 1024 * 1024;
-const MAX_READ_AHEAD_BYTES = 16 * 1024 * 1024;
-/** Further clients wait for their turn. Otherwise their handshakes would share the CPU until all have timed out. */
-const MAX_OPENING = 16;
-/** The channels of five replicas stay below the other member's limit on connections without a hello. */
-const MAX_OPENING_CHANNELS = 64;
+const MAX_OPENING = 64;
 /** The waiting clients fail if the other member has accepted none for this long. */
 const QUEUE_STALL_MS = 6000;
 /** The timeout for the other member to accept the client, from the start of its turn. */
@@ -69,7 +63,6 @@ export class ProxiedConnections implements Forwarder {
     const to = memberId;
     const proxiedConnection: ProxiedConnection = new ProxiedConnection(
       client,
-      this.#links.identityOf(memberId)?.takesTunnels === true,
       encodeIntroduction({ from, to, remoteAddress, localAddress, tls, listener, profile }),
       {
         opened: () => {
@@ -99,8 +92,7 @@ export class ProxiedConnections implements Forwarder {
   #startTurns(): void {
     const isStalled = performance.now() - this.#progressAtMs > QUEUE_STALL_MS;
     for (const [connection, memberId] of this.#waiting) {
-      if (this.#opening.size >= (connection.isTunneled ? MAX_OPENING_CHANNELS : MAX_OPENING))
-        return;
+      if (this.#opening.size >= MAX_OPENING) return;
       this.#waiting.delete(connection);
       if (!isStalled && connection.dial(this.#links, memberId)) this.#opening.add(connection);
       else connection.close();
@@ -115,7 +107,7 @@ export class ProxiedConnections implements Forwarder {
 }
 
 class ProxiedConnection implements UpstreamConnection {
-  readonly isTunneled: boolean;
+  readonly fixedBytes = PROXY_STREAM_BYTES;
   readonly #client: HeldConnection;
   readonly #introduction: Uint8Array;
   readonly #stats = { inputBytes: 0, outputBytes: 0 };
@@ -127,24 +119,11 @@ class ProxiedConnection implements UpstreamConnection {
   readonly #early = new ByteWriter();
   #state: 'opening' | 'opened' | 'passing' | 'closed' = 'opening';
   #reason = '';
-  /** The other member is not read while more than this many bytes are buffered for the client. */
-  #clientBufferLimit = MAX_WAITING_BYTES;
-  #readAheadTimer: NodeJS.Timeout | null = null;
 
-  constructor(
-    client: HeldConnection,
-    isTunneled: boolean,
-    introduction: Uint8Array,
-    events: UpstreamEvents,
-  ) {
-    this.isTunneled = isTunneled;
+  constructor(client: HeldConnection, introduction: Uint8Array, events: UpstreamEvents) {
     this.#client = client;
     this.#introduction = introduction;
     this.#events = events;
-  }
-
-  get fixedBytes(): number {
-    return proxyStreamBytes(this.isTunneled);
   }
 
   get memoryBytes(): number {
@@ -153,7 +132,7 @@ class ProxiedConnection implements UpstreamConnection {
 
   /** A channel, unlike a socket, reports that it has drained however little it held. */
   get #isUpstreamFull(): boolean {
-    return (this.#upstream?.bufferedBytes ?? 0) > (this.isTunneled ? 0 : MAX_WAITING_BYTES);
+    return (this.#upstream?.bufferedBytes ?? 0) > 0;
   }
 
   /** Returns false if this connection or the link to the member has closed meanwhile. */
@@ -237,10 +216,7 @@ class ProxiedConnection implements UpstreamConnection {
     return {
       data: (bytes, start, end) => {
         client.send(bytes, start, end);
-        if (client.bufferedBytes <= this.#clientBufferLimit) return;
-        upstream.pause();
-        if (!this.isTunneled)
-          this.#readAheadTimer ??= setTimeout(() => this.#readAhead(), READ_AHEAD_EVERY_MS);
+        if (client.bufferedBytes > MAX_WAITING_BYTES) upstream.pause();
       },
       drained: () => client.resume(),
       ended: () => {
@@ -261,28 +237,11 @@ class ProxiedConnection implements UpstreamConnection {
         upstream.send(bytes, start, end);
         if (this.#isUpstreamFull) client.pause();
       },
-      drained: () => {
-        this.#stopReadingAhead();
-        this.#clientBufferLimit = MAX_WAITING_BYTES;
-        upstream.resume();
-      },
+      drained: () => upstream.resume(),
       // The client's last commands still receive replies.
       ended: () => upstream.finish(),
       closed: () => upstream.close(),
     };
-  }
-
-  #readAhead(): void {
-    this.#readAheadTimer = null;
-    const limit = this.#client.bufferedBytes + READ_AHEAD_BYTES;
-    if (limit > MAX_READ_AHEAD_BYTES) return;
-    this.#clientBufferLimit = limit;
-    this.#upstream?.resume();
-  }
-
-  #stopReadingAhead(): void {
-    if (this.#readAheadTimer !== null) clearTimeout(this.#readAheadTimer);
-    this.#readAheadTimer = null;
   }
 
   /** Stops reading from the client, delivers the outstanding replies, and then closes it. */
@@ -304,7 +263,6 @@ class ProxiedConnection implements UpstreamConnection {
 
   #closed(): void {
     clearTimeout(this.#timer);
-    this.#stopReadingAhead();
     this.#events.closed(this.#reason || (this.#upstream?.error?.message ?? ''));
   }
 }

@@ -17,9 +17,6 @@ export function ownIdentity(options: Options, clusterId: string, memberId: strin
     pulsePort: options.pulsePort,
     sentinelPort: sentinelPortOf(options),
     formatLevel: FORMAT_LEVEL,
-    takesMessages: true,
-    allowsSilence: true,
-    takesTunnels: true,
     link: 'peer',
   };
 }

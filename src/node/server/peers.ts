@@ -115,7 +115,6 @@ export class PeerNetwork {
         send: (memberId, bytes) => this.links.send(memberId, PEER_FRAME_GOSSIP, bytes),
         linked: () => this.links.linked,
         isLinked: (memberId) => this.links.isUp(memberId),
-        readsSummaries: (memberId) => this.links.identityOf(memberId)?.allowsSilence === true,
         changed: ({ shard }) => {
           if (shard === given.self.shard) given.shardChanged();
           given.mapChanged();

@@ -65,13 +65,10 @@ test.each([
   ['ZMPOP 1 zset MIN COUNT 170', 3 * KIB],
   ['ZREMRANGEBYRANK zset 1 -1', 3 * KIB],
   ['ZREMRANGEBYSCORE zset -inf 280', 3 * KIB],
-])('%s is refused at format level 6, and logs at most %i bytes at level 7', (line, maxBytes) => {
+])('%s logs at most %i bytes', (line, maxBytes) => {
   const { host, client } = start();
   const words = line.replace('<long>', LONG_KEY).split(' ');
   host.node.settings.set('maxmemory', '0');
-  host.formatLevel = 6;
-  expect(client.send(...words)).toMatch(/^-ERR write exceeds/);
-  host.formatLevel = 7;
   let loggedBytes = 0;
   const endUnit = host.serving.endUnit.bind(host);
   host.serving.endUnit = (batch) => {
@@ -94,8 +91,10 @@ test('a result and its log record may borrow the maxmemory that keys are not usi
 
 test('RESTORE stops when the effects of its elements exceed the limit', () => {
   const { host, client } = start();
-  host.formatLevel = 6;
+  host.node.settings.set('maxmemory', '0');
+  host.keyspace.limitBytes = host.keyspace.heldBytes;
   const dumped = client.send('DUMP', 'small');
+  host.limits = { ...host.limits, writeBytes: 30 * KIB };
   const payload = fromLatin1(dumped.slice(dumped.indexOf('\n') + 1, -2));
   expect(client.send('RESTORE', LONG_KEY, 0, payload)).toMatch(/^-ERR write exceeds/);
   expect(client.send('RESTORE', 'short', 0, payload)).toBe('+OK\r\n');

@@ -478,7 +478,7 @@ export class Runner implements CommandContext {
       this.args = withStoredNames(entry, given, keyspace.databaseMap.physicalDbOf(database));
     }
     if (!entry.mayTouchAnyKey) admitKeys(entry, given, this.args, keyspace.admitted);
-    keyspace.setEffectLevel(this.#host.formatLevel);
+    keyspace.setCompactEffects(true);
     const { tier } = keyspace;
     if (tier !== null) tier.beginCommand(this.#host.limits.overshootBytes);
     try {
@@ -494,7 +494,7 @@ export class Runner implements CommandContext {
       else reply.error(line);
     }
     keyspace.admitted.end();
-    keyspace.setEffectLevel(0);
+    keyspace.setCompactEffects(false);
     this.args = given;
     this.#given = null;
     if (tier !== null) this.#relieve(tier, entry);

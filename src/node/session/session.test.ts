@@ -2,7 +2,14 @@ import { expect, test } from 'vitest';
 import { utf8 } from '#base/bytes.ts';
 import { sha256 } from '#protocol/acl/sha256.ts';
 import { continueAs, profileOf } from './connection/profile.ts';
-import { APP_USER, CLOSED_DEFAULT, request, slotOfText, TestHost } from './testing/host.ts';
+import {
+  APP_USER,
+  CLOSED_DEFAULT,
+  request,
+  slotOfText,
+  TestHost,
+  withNewFormat,
+} from './testing/host.ts';
 
 // Input
 
@@ -247,7 +254,7 @@ test('in MULTI only EXEC is parked', () => {
 });
 
 test('a command in MULTI waits for a member that rebuilds its keyspace and its format level', () => {
-  const host = new TestHost();
+  const host = new TestHost(undefined, withNewFormat('xadd'));
   const { formatLevel } = host;
   const client = host.connect();
   host.refusals.set(slotOfText('s'), { kind: 'park' });

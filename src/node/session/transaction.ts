@@ -4,7 +4,6 @@ import { invariant } from '#base/invariant.ts';
 import type { CommandEntry } from '#engine/commands/command-index.ts';
 import { HEAP_BYTES_PER_KEY } from '#engine/commands/memory-limits.ts';
 import { storedNameIn, clientNameStart, physicalDbOfKey } from '#storage/keyspace/databases.ts';
-import { COMPACT_LEVEL } from '#storage/keyspace/effects/effects.ts';
 import type { Keyspace, WatchToken } from '#storage/keyspace/keyspace.ts';
 import { Arguments } from '#protocol/resp/arguments.ts';
 
@@ -90,11 +89,10 @@ export class Transaction {
   }
 
   /** Queues a copy of the command. */
-  add(entry: CommandEntry, args: Arguments, formatLevel: number): void {
+  add(entry: CommandEntry, args: Arguments): void {
     this.entries.push(entry);
     (this.#args ??= new PackedArguments()).add(args);
-    this.bytes +=
-      args.totalBytes + args.count * ARGUMENT_BYTES + keyBytesInEffects(entry, args, formatLevel);
+    this.bytes += args.totalBytes + args.count * ARGUMENT_BYTES;
   }
 
   /** Frees the queue of a transaction that EXEC will refuse. */
@@ -182,20 +180,4 @@ export class Transaction {
     }
     for (const twin of twins) this.watch(keyspace, twin, 0, twin.length);
   }
-}
-
-/** A command with at most this many arguments has one element, so its effect is about as large as the request. */
-const FEW_ARGUMENTS = 4;
-
-/**
- * Estimates the bytes that the key takes in the effects of a command with many elements. Below format level 7, each
- * element's effect repeats the key, so a request of 1 MB could produce 100 GB of log.
- */
-export function keyBytesInEffects(
-  { isWrite, keyAt }: CommandEntry,
-  args: Arguments,
-  formatLevel: number,
-): number {
-  if (formatLevel >= COMPACT_LEVEL) return 0;
-  return isWrite && keyAt > 0 && args.count > FEW_ARGUMENTS ? args.length(keyAt) * args.count : 0;
 }

@@ -178,7 +178,7 @@ export class Member implements MemberState {
       clockToleranceMs(limits.clockJumpMs, electionTimeoutMs, leaseFraction),
     );
     this.time = new ShardTime(this, options, ports, this.#proposals);
-    this.role = new Role(this, options, ports, this.#checkpoints);
+    this.role = new Role(this, options, ports, this.#checkpoints, this.#formatEntries);
     this.host = new ServingHost(this, options, ports);
     this.#clients = this.host;
     this.gate = this.host.gate;

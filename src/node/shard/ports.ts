@@ -154,36 +154,34 @@ export interface UpstreamEvents {
 export const PEER_FRAME_RAFT = 1;
 export const PEER_FRAME_GOSSIP = 2;
 export const PEER_FRAME_SNAPSHOT = 3;
-/** From a replica to its leader, without payload: clients read here. Members of an older version ignore it. */
+/** From a replica to its leader, without payload: clients read here. */
 export const PEER_FRAME_READERS = 4;
-/** The leader's repeated response: a Raft message that announces a commit. Older versions ignore it. */
+/** The leader's repeated response: a Raft message that announces a commit. */
 export const PEER_FRAME_COMMIT = 5;
-/** A Pub/Sub message (clients/pubsub-relay.ts). Sent only to members whose hello declares support for it. */
+/** A Pub/Sub message (clients/pubsub-relay.ts). */
 export const PEER_FRAME_MESSAGE = 6;
 
 /** A slot migration frame between the primaries of two shards (`#node/migration/frames.ts`). */
 export const PEER_FRAME_MIGRATION = 7;
 /** To a member of an earlier generation (generations.ts), without payload. */
 export const PEER_FRAME_OUTDATED = 8;
-/** From a follower to its primary, without payload: asks for a checkpoint. Older versions ignore it. */
+/** From a follower to its primary, without payload: asks for a checkpoint. */
 export const PEER_FRAME_COMPARE = 9;
-/**
- * A call between members for a search command (`#engine/search/distributed/transport.ts`). Older versions ignore it.
- */
+/** A call between members for a search command (`#engine/search/distributed/transport.ts`). */
 export const PEER_FRAME_SEARCH = 10;
 /** From a replica to its primary, without payload: it applies entries too slowly (tiering.ts). */
 export const PEER_FRAME_LAGGING = 11;
-/** A request for a permit for bulk work, or its answer (snapshots/bulk-permits.ts). Older versions ignore it. */
+/** A request for a permit for bulk work, or its answer (snapshots/bulk-permits.ts). */
 export const PEER_FRAME_PERMIT = 12;
-/** A change capture frame between two primaries (capture/frames.ts). Older versions ignore it. */
+/** A change capture frame between two primaries (capture/frames.ts). */
 export const PEER_FRAME_CAPTURE = 13;
-/** A question for a voter's clock, or its answer (time/majority-clock.ts). Older versions ignore it. */
+/** A question for a voter's clock, or its answer (time/majority-clock.ts). Version 0.3.0 ignores it. */
 export const PEER_FRAME_CLOCK = 14;
-/** A replica's question for the commit index, or the leader's answer (time/freshness.ts). Older versions ignore it. */
+/** A replica's question for the commit index, or the leader's answer (time/freshness.ts). Version 0.3.0 ignores it. */
 export const PEER_FRAME_FRESHNESS = 15;
-/** A loss notice for Pub/Sub messages (`#node/cluster/relayed-message.ts`). Older versions ignore it. */
+/** A loss notice for Pub/Sub messages (`#node/cluster/relayed-message.ts`). Version 0.3.0 ignores it. */
 export const PEER_FRAME_MESSAGE_LOST = 16;
-/** The number of messages that a member has relayed (`#node/net/pubsub/message-links.ts`). Older versions ignore it. */
+/** The number of messages that a member has relayed (`#node/net/pubsub/message-links.ts`). Version 0.3.0 ignores it. */
 export const PEER_FRAME_MESSAGE_COUNT = 17;
 
 /** Links to other members; best effort, as Raft assumes: frames may be lost, never changed. */

@@ -1,8 +1,8 @@
 /**
  * Manages a member's serving state: replica, pending or primary. A data member that wins an election is pending, and
- * its clients' commands wait, until an entry of its own term is committed and all committed entries are applied. It
- * then becomes the primary, and steps down when it loses leadership. A leader starts a switchover on request, or if it
- * is unfit to lead: it is a log member, or its disk is stalled or full.
+ * its clients' commands wait, until an entry of its own term is committed, all committed entries are applied, and the
+ * log has the baseline format level. It then becomes the primary, and steps down when it loses leadership. A leader
+ * starts a switchover on request, or if it is unfit to lead: it is a log member, or its disk is stalled or full.
  *
  * Invariants:
  * - The keyspace records effects only while this member is the serving primary of its term.
@@ -13,6 +13,7 @@ import { invariant } from '#base/invariant.ts';
 import type { ClientSide } from './clients/client-side.ts';
 import type { MemberState } from './member-state.ts';
 import type { MemberOptions, MemberPorts, ServingState } from './options.ts';
+import type { FormatEntries } from './replication/format-level.ts';
 import {
   Switchover,
   type SwitchoverRequest,
@@ -40,6 +41,7 @@ export class Role {
   readonly #options: MemberOptions;
   readonly #ports: MemberPorts;
   readonly #checkpoints: Checkpoints;
+  readonly #formatEntries: FormatEntries;
   readonly #switchover: Switchover;
   #primaryTerm = 0;
   #lastLeader = '';
@@ -52,11 +54,13 @@ export class Role {
     options: MemberOptions,
     ports: MemberPorts,
     checkpoints: Checkpoints,
+    formatEntries: FormatEntries,
   ) {
     this.#member = member;
     this.#options = options;
     this.#ports = ports;
     this.#checkpoints = checkpoints;
+    this.#formatEntries = formatEntries;
     this.#switchover = new Switchover(member.raft, options.identity.logMembers, ports.peers);
     this.#leaderlessSinceMs = ports.clock.monotonicMs();
   }
@@ -85,8 +89,9 @@ export class Role {
       this.#setState('replica');
     }
     if (this.#options.identity.kind === 'log' || !leads || this.state === 'primary') return;
-    const level = applier.appliedIndex === raft.commitIndex;
-    if (raft.ownTermCommitted && level) this.#becomePrimary();
+    const isCurrent = raft.ownTermCommitted && applier.appliedIndex === raft.commitIndex;
+    if (isCurrent && this.#formatEntries.reachBaseline(this.#ports.clock.monotonicMs()))
+      this.#becomePrimary();
     else this.#setState('pending');
   }
 

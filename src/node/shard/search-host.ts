@@ -1,7 +1,6 @@
 /** Connects search (`#engine/search`) to this member's role, log, slots and peers. */
 import type { Clock } from '#base/clock.ts';
 import type { Coverage, SlotMap } from '#node/cluster/slot-map.ts';
-import { CATALOG_LEVEL } from '#storage/keyspace/index-catalog.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import type { SearchHost } from '#engine/search/distributed/host.ts';
 import type { SlotSet } from '#engine/search/distributed/slot-set.ts';
@@ -105,11 +104,7 @@ export class MemberSearchHost implements SearchHost {
   }
 
   get mayWrite(): boolean {
-    return this.#serving.formatLevel >= CATALOG_LEVEL && this.#serving.gate.allows('indexCatalog');
-  }
-
-  get formatLevel(): number {
-    return this.#serving.formatLevel;
+    return this.#serving.gate.allows('indexCatalog');
   }
 
   get newestBatch(): number {

@@ -3,9 +3,6 @@ import { utf8 } from '#base/bytes.ts';
 import type { ChangeOp } from '#base/capture/limits.ts';
 import { crc32c } from '#base/crc32c.ts';
 
-/** A primary of a lower format level would omit events. */
-export const CAPTURE_LEVEL = 8;
-
 export interface CaptureDefinition {
   readonly name: string;
   /** Empty for all keys. */

@@ -28,6 +28,12 @@ export const ENTRY_KIND_MAX = 255;
  */
 export const FORMAT_LEVEL = 9;
 
+/**
+ * The format level of release 0.3.0. Every member reads it, because a peer of a lower level is refused, and a shard
+ * announces it before it serves clients. Lower levels occur only in stored data.
+ */
+export const BASELINE_LEVEL = 8;
+
 export function levelOf(kind: number): number {
   return kind >> 4;
 }

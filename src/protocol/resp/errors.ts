@@ -334,7 +334,7 @@ export const ERRORS = {
   notAllowedInCluster: (name: string): string => `ERR ${name} is not allowed in cluster mode`,
   noMemoryToProxy:
     'ERR max number of clients reached: this replica has no memory for another proxied connection; connect to the primary',
-  /** Redis has no such limit. Here, the logged effect of each element repeats the key. */
+  /** Redis has no such limit. Here, the logged effect of each pending entry repeats the names of its group and consumer. */
   tooManyForKey:
     'ERR key length multiplied by element count exceeds client-query-buffer-limit; split the command',
   outOfMemory: MAXMEMORY_ERROR,

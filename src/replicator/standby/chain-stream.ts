@@ -3,9 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Archive } from '#backup/archive/archive.ts';
 import type { Range } from '#backup/timeline/chain.ts';
 import { FrameCursor } from '#storage/feed/frames.ts';
-import { FOLLOWING_LEVEL } from '#storage/following/state.ts';
 import type { ExportRecord, ImportRecord } from '#protocol/slots/ledger.ts';
-import { FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
+import { BASELINE_LEVEL, FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
 import type { Problem } from '#protocol/replicator/status.ts';
 import { ChainReader } from './chain-reader.ts';
 import { EffectRouter } from './effect-router.ts';
@@ -90,7 +89,7 @@ export class ChainStream {
       const isComplete = endsUnit(frame);
       const imported = shard.importOwnedBy(frame);
       const exported = shard.exportReleasedBy(frame);
-      const isNewLevel = levelOf(frame.kind) > Math.max(FOLLOWING_LEVEL, shard.tracker.formatLevel);
+      const isNewLevel = levelOf(frame.kind) > Math.max(BASELINE_LEVEL, shard.tracker.formatLevel);
       const mayWait = !isComplete || (imported ?? exported) !== undefined || isNewLevel;
       if (canCommit && (mayWait || this.#writer.isFull)) {
         await this.#commit(this.#decoder.positionAt(previous, header));

@@ -6,8 +6,6 @@ import { type Libraries, type LibraryMap, NO_LIBRARIES } from './libraries.ts';
 
 /** The format level that the catalog requires. */
 export const CATALOG_LEVEL = 6;
-/** The level for synonyms, dictionaries, and the field types and options that members of level 6 cannot parse. */
-export const EXTENDED_CATALOG_LEVEL = 7;
 /** A full member is slightly over `maxmemory`, and must still be able to rebuild its indexes after a restart. */
 export const BACKFILL_TOLERANCE = 1.05;
 

@@ -198,14 +198,12 @@ export class KeyspaceCore {
     return this.store.effects;
   }
 
-  /** Sets the format level of the effects of one command. Set it to 0 afterward (`EffectWriter.setLevel`). */
-  setEffectLevel(formatLevel: number): void {
-    this.store.recorder.setLevel(formatLevel);
-  }
-
-  /** The running command logs a key once for all its elements, and a range of a sorted set as its bounds. */
-  get hasCompactEffects(): boolean {
-    return this.store.recorder.isCompact;
+  /**
+   * Lets one command log a key once for all its elements, and a range of a sorted set as its bounds. Turn it off
+   * afterward (`EffectWriter.setCompact`).
+   */
+  setCompactEffects(isCompact: boolean): void {
+    this.store.recorder.setCompact(isCompact);
   }
 
   /** A batch with more undo data than this cannot be undone. */

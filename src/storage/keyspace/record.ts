@@ -50,17 +50,8 @@ export const TYPE_STREAM = VALUE_TYPES.stream;
 /** Clients recognize a JSON document by the type name of the Redis module. */
 export const JSON_TYPE_NAME = 'ReJSON-RL';
 export const TYPE_JSON = VALUE_TYPES[JSON_TYPE_NAME];
-/** The format level that a member needs to read JSON documents. */
-export const JSON_LEVEL = 6;
 export const BLOOM_TYPE_NAME = 'MBbloom--';
 export const TYPE_BLOOM = VALUE_TYPES[BLOOM_TYPE_NAME];
-export const BLOOM_LEVEL = 7;
-
-/** The format level that a member needs to read an extended type; 0 for the other types. */
-export function levelOfType(type: ValueType): number {
-  if (type === TYPE_BLOOM) return BLOOM_LEVEL;
-  return type === TYPE_JSON ? JSON_LEVEL : 0;
-}
 
 /** The type tag that all extended types share. It is not the number of a type. */
 export const EXTENDED_TAG = 7;

@@ -1,6 +1,5 @@
 /** Tests when the stream of a change capture starts, continues and ends. */
 import { expect, test } from 'vitest';
-import { CAPTURE_LEVEL } from '#protocol/capture/definition.ts';
 import type { Operation } from '#node/shard/following/requests.ts';
 import type { SimShard } from '../parts/shard.ts';
 import { captureOf } from './events.ts';
@@ -40,14 +39,6 @@ test('a stream starts with its groups when every shard has the definition', () =
   scene.declare([{ groups: ['g'] }], {}, [other]).pass(1500);
   expect(scene.lines()).toEqual(['start created', 'set b early']);
   expect(scene.status()).toMatchObject({ slots: [[11, 8191]], streams: [{ slowestGroup: 'g' }] });
-});
-
-test('a shard with members of an older version captures nothing, and delays the start', () => {
-  const scene = new Scene(1, { formatLevel: CAPTURE_LEVEL - 1 }).declare([{}]);
-  const [shard] = scene.shards;
-  expect(scene.status().state).toBe('olderMembers');
-  for (const { id } of shard.members) shard.formatLevels.set(id, CAPTURE_LEVEL);
-  expect(scene.pass(1000).lines()).toEqual(['start created']);
 });
 
 test('IDs and groups survive restarts, a migration of the stream and changes that keep the filter', () => {

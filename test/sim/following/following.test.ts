@@ -61,7 +61,7 @@ test('clients change nothing between a demotion and a promotion', () => {
   }
   expect(target.call('SCRIPT LOAD return', 'PFCOUNT p')).toBe(1);
   expect(shard.ready().digest()).toEqual(before);
-  expect(shard.ready().member?.slotMigration.mayBegin).toBe(false);
+  expect(shard.ready().member?.slotMigration.isFollowing).toBe(true);
   expect(target.call('INFO holdfast')).toContain('following:1');
   target.request((one) => one.promote({ epoch: 1, token: 't' }));
   expect(target.call('DEL k')).toBe(1);

@@ -3,7 +3,6 @@ import { expect, test } from 'vitest';
 import { exportRdb, loadRdb, RdbFile } from '#backup/convert/testing/rdb-file.ts';
 import { fromLatin1, latin1 } from '#base/bytes.ts';
 import { bloomType } from '#storage/keyspace/types/bloom/declaration.ts';
-import { planImport } from './import.ts';
 
 /** The ID of the type `MBbloom--` with encoding version 0. */
 const MODULE_ID = 0x3016e5a289bef800n;
@@ -36,11 +35,6 @@ test("Redis' filter keeps its item, and is exported with the same bytes", async 
   };
   expect([contains('item1'), contains('item2')]).toEqual([true, false]);
   expect(latin1(await exportRdb(keyspace, 11))).toContain(latin1(file.subarray(9, -8)));
-  const source = async function* (): AsyncGenerator<Uint8Array> {
-    yield await Promise.resolve(file);
-  };
-  const plan = await planImport([source], { databases: 1, nowMs: 0, shifts: false });
-  expect(plan.formatLevel).toBe(7);
 });
 
 test.each([

@@ -36,8 +36,6 @@ export interface RdbContent {
   readonly sizeBytes: number;
   /** The number of records passed to the visitor. */
   readonly records: number;
-  /** The format level that its JSON documents and Bloom filters need; 0 if it has none. */
-  readonly moduleLevel: number;
   /** The databases that have keys. Keys of skipped module types are not counted. */
   readonly databases: readonly RdbDatabase[];
   readonly libraries: LibraryMap;

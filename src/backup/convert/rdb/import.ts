@@ -6,6 +6,7 @@
 import { MemoryEstimate, type SlotMemory } from '#backup/convert/memory-estimate.ts';
 import { Resharder } from '#backup/convert/reshard.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
+import { BASELINE_LEVEL } from '#protocol/log/entry.ts';
 import type { LibraryMap } from '#storage/keyspace/libraries.ts';
 import { NO_LIBRARIES } from '#storage/keyspace/libraries.ts';
 import type { RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
@@ -13,8 +14,6 @@ import type { RdbContent } from './content.ts';
 import type { PartSource } from './export-plan.ts';
 import { RdbReader } from './reader.ts';
 
-/** The format level for content without module values: it may include streams, expiring hash fields and functions. */
-const RDB_LEVEL = 3;
 /** Parsing pauses while this much output is waiting for the caller. */
 const MAX_PENDING_BYTES = 4 * 1024 * 1024;
 
@@ -37,13 +36,7 @@ export interface ImportPlan extends RdbImportOptions {
   /** The content of each file, including the data that is skipped. */
   readonly files: readonly RdbContent[];
   readonly libraries: LibraryMap;
-  readonly formatLevel: number;
 }
-
-/** The fields of the snapshot's head that depend on the content. */
-type Head = Pick<ImportPlan, 'libraries' | 'formatLevel'>;
-
-const PROVISIONAL_HEAD: Head = { libraries: NO_LIBRARIES, formatLevel: RDB_LEVEL };
 
 /** Reads all files and returns the plan. Rejects with RdbCorruptError or with the error of a source. */
 export async function planImport(
@@ -53,16 +46,14 @@ export async function planImport(
   const contents: RdbContent[] = [];
   const memory = new MemoryEstimate();
   let sizeBytes = 0;
-  for await (const piece of convert(files, terms, PROVISIONAL_HEAD, contents, memory)) {
+  for await (const piece of convert(files, terms, NO_LIBRARIES, contents, memory)) {
     sizeBytes += piece.length;
   }
   const libraries: LibraryMap = new Map(contents.flatMap((content) => [...content.libraries]));
   const { nowMs } = terms;
-  const formatLevel = Math.max(RDB_LEVEL, ...contents.map(({ moduleLevel }) => moduleLevel));
-  const head = { libraries, formatLevel };
-  // These fields were unknown during the pass, and they affect only the size of the snapshot's head.
-  sizeBytes += headBytes(nowMs, head) - headBytes(nowMs, PROVISIONAL_HEAD);
-  return { ...terms, sizeBytes, slotMemory: memory.bySlot(), files: contents, ...head };
+  // The libraries were unknown during the pass, and they affect only the size of the snapshot's head.
+  sizeBytes += headBytes(nowMs, libraries) - headBytes(nowMs, NO_LIBRARIES);
+  return { ...terms, sizeBytes, slotMemory: memory.bySlot(), files: contents, libraries };
 }
 
 /** Yields the snapshot file in chunks. */
@@ -70,13 +61,13 @@ export function importRdb(
   files: readonly PartSource[],
   plan: ImportPlan,
 ): AsyncIterable<Uint8Array> {
-  return convert(files, plan, plan, []);
+  return convert(files, plan, plan.libraries, []);
 }
 
 async function* convert(
   files: readonly PartSource[],
   { databases, nowMs, shifts }: RdbImportOptions,
-  head: Head,
+  libraries: LibraryMap,
   contents: RdbContent[],
   memory?: MemoryEstimate,
 ): AsyncGenerator<Uint8Array> {
@@ -91,7 +82,7 @@ async function* convert(
   function* drain(reader: RdbReader): Generator<Uint8Array> {
     for (yield* take(); reader.isPaused; yield* take()) reader.resume();
   }
-  const work = begin(nowMs, head, (bytes) => {
+  const work = begin(nowMs, libraries, (bytes) => {
     pieces.push(bytes.slice());
     pendingBytes += bytes.length;
   });
@@ -114,16 +105,19 @@ async function* convert(
 
 function begin(
   shardTimeMs: number,
-  { libraries, formatLevel }: Head,
+  libraries: LibraryMap,
   emit: (bytes: Uint8Array) => void,
 ): Resharder {
   const shard = { clusterId: '', name: 'rdb', slots: [[0, SLOT_COUNT - 1]] as const, voters: [] };
-  return new Resharder([{ ...shard, emit }], [{ shardTimeMs, formatLevel, libraries }]);
+  return new Resharder(
+    [{ ...shard, emit }],
+    [{ shardTimeMs, formatLevel: BASELINE_LEVEL, libraries }],
+  );
 }
 
-function headBytes(nowMs: number, head: Head): number {
+function headBytes(nowMs: number, libraries: LibraryMap): number {
   let count = 0;
-  begin(nowMs, head, (bytes) => {
+  begin(nowMs, libraries, (bytes) => {
     count += bytes.length;
   });
   return count;

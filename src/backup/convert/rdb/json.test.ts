@@ -107,7 +107,7 @@ test.each([
   ];
   const plan = await planImport(sources, { databases: 1, nowMs: 0, shifts: false });
   const snapshot = Buffer.concat(await Array.fromAsync(importRdb(sources, plan)));
-  expect(plan).toMatchObject({ sizeBytes: snapshot.length, formatLevel: 6 });
+  expect(plan.sizeBytes).toBe(snapshot.length);
   const { keyspace } = load(snapshot).driver;
   // The first expiry time allocates a block of the expiry heap.
   const baseline = loadRdb(new RdbFile().expiry(5_000_000).set('k', '').end()).driver.keyspace;

@@ -15,7 +15,7 @@ import { viewOf } from '#base/copy.ts';
 import { readLibraryName } from '#engine/commands/scripting/library-text.ts';
 import { DATABASE_COUNT, hasPrefix, PREFIXES } from '#storage/keyspace/databases.ts';
 import type { Library, LibraryMap } from '#storage/keyspace/libraries.ts';
-import { levelOfType, STRING_AUTO, TIME_MODULUS, TYPE_STRING } from '#storage/keyspace/record.ts';
+import { STRING_AUTO, TIME_MODULUS, TYPE_STRING } from '#storage/keyspace/record.ts';
 import type { RecordVisitor } from '#storage/keyspace/transfer/record-visitor.ts';
 import {
   DamagedError,
@@ -100,7 +100,6 @@ export class RdbReader {
   #createdAtMs = 0;
   #records = 0;
   #skippedKeys = 0;
-  #moduleLevel = 0;
   readonly #libraries = new Map<string, Library>();
   readonly #databases = new Map<number, RdbDatabase>();
   readonly #modules = new Map<string, ModuleData>();
@@ -163,7 +162,6 @@ export class RdbReader {
       createdAtMs: this.#createdAtMs,
       sizeBytes: this.#window.offsetOf(this.#input.end),
       records: this.#records,
-      moduleLevel: this.#moduleLevel,
       databases: [...this.#databases.values()],
       libraries: this.#libraries,
       modules: [...this.#modules.values()],
@@ -442,7 +440,6 @@ export class RdbReader {
     } else if (module !== null && hasCodec(module.name)) {
       this.#collections.visitor = visitor;
       this.#collections.moduleValue(module.name, module.version, this.#head, key);
-      this.#moduleLevel = Math.max(this.#moduleLevel, levelOfType(this.#head.type));
     } else {
       this.#collections.visitor = visitor;
       // Old versions could write empty collections. Redis also skips them.

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { fromLatin1 } from '#base/bytes.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
 import { request, TestHost } from '#node/session/testing/host.ts';
 import { MemoryTierFile } from '#storage/keyspace/testing/memory-file.ts';
@@ -79,17 +78,6 @@ test('only a change raises an event', () => {
   expect(events).toEqual(['new', 'bloom.reserve', 'bloom.add']);
 });
 
-test('no filter is created until all members can read it', () => {
-  const host = new TestHost();
-  const client = host.connect();
-  client.send('BF.ADD', 'k', 'a');
-  const payload = fromLatin1(bulkOf(client.send('DUMP', 'k')));
-  host.formatLevel = 6;
-  const refusal = client.send('BF.ADD', 'other', 'a');
-  expect(refusal).toMatch(/^-/);
-  expect(client.send('RESTORE', 'other', 0, payload)).toBe(refusal);
-});
-
 test('a large reservation takes no memory, and additions stop at maxmemory', () => {
   const host = new TestHost();
   const client = host.connect();
@@ -117,7 +105,7 @@ test('an addition logs 18 bytes in a series, and a known item logs nothing', () 
   engine.call('BF.RESERVE', 'key', '0.0001', '1000');
   const loggedBytes = (...words: string[]): number => {
     keyspace.effects.clear();
-    keyspace.setEffectLevel(7);
+    keyspace.setCompactEffects(true);
     engine.call(...words);
     return keyspace.effects.length;
   };

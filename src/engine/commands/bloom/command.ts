@@ -2,7 +2,7 @@
 import { defineCommand, KEY, oneKey } from '#engine/commands/define.ts';
 import type { ArgumentDoc, CommandContext, CommandSpec } from '#engine/commands/spec.ts';
 import { type Header, isValid } from '#storage/data/bloom/header.ts';
-import { BLOOM_LEVEL, BLOOM_TYPE_NAME } from '#storage/keyspace/record.ts';
+import { BLOOM_TYPE_NAME } from '#storage/keyspace/record.ts';
 import { bloomType } from '#storage/keyspace/types/bloom/declaration.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
@@ -56,7 +56,6 @@ export function bloomCommand(command: BloomCommand): CommandSpec {
     categories: ['bloom', writes ? 'write' : 'read'],
     keys: [oneKey(1, writes ? ['RW', 'access', 'update'] : ['RO', 'access'])],
     scope: 'keys',
-    formatLevel: writes ? BLOOM_LEVEL : undefined,
     arguments: [KEY, ...command.arguments],
   });
 }

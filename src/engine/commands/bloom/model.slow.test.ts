@@ -89,9 +89,9 @@ describe.each([
 
   /** Changes the filter `k` in every way that keeps it a filter. */
   function change(engine: Engine): void {
-    engine.keyspace.setEffectLevel(7);
+    engine.keyspace.setCompactEffects(true);
     engine.call('BF.MADD', 'k', randomItem(), randomItem(), randomItem());
-    engine.keyspace.setEffectLevel(0);
+    engine.keyspace.setCompactEffects(false);
     const chunk = random.chance(0.5) ? '\0'.repeat(random.below(2500)) : randomText(3);
     const iterator = 1 + chunk.length + random.below(capacity);
     engine.call('BF.LOADCHUNK', 'k', String(iterator), fromLatin1(chunk));
@@ -163,7 +163,7 @@ describe.each([
     }
     const conflicts: string[] = [];
     expect(replicaOf(out.copy(), conflicts).digest()).toBe(keyspace.digest());
-    expect([conflicts, copy.formatLevel, copy.needsWritePause]).toEqual([[], 7, false]);
+    expect([conflicts, copy.needsWritePause]).toEqual([[], false]);
   });
 
   test('RESTORE and BF.LOADCHUNK recreate the filter', () => {

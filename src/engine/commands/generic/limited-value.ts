@@ -6,12 +6,11 @@ import type { ByteRange } from '#base/byte-range.ts';
 import { effectBytesOf, writeRefusal } from '#engine/commands/memory-limits.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import type { NewValue } from '#storage/keyspace/new-value.ts';
-import { levelOfType, type TypeName, VALUE_TYPES } from '#storage/keyspace/record.ts';
+import { type TypeName } from '#storage/keyspace/record.ts';
 import { TooLargeError } from '#storage/rdb/damage.ts';
 import type { ValueVisitor } from '#storage/rdb/value-reader.ts';
-import { ERRORS } from '#protocol/resp/errors.ts';
 
-/** If the value exceeds the budget or the format level, a method sets {@link refusal} and throws a TooLargeError. */
+/** If the value exceeds the budget, a method sets {@link refusal} and throws a TooLargeError. */
 export class LimitedValue implements ValueVisitor {
   refusal: string | null = null;
   readonly #context: CommandContext;
@@ -33,10 +32,6 @@ export class LimitedValue implements ValueVisitor {
   }
 
   begin(type: Exclude<TypeName, 'string'>, fieldsExpire: boolean): void {
-    if (this.#context.node.formatLevel < levelOfType(VALUE_TYPES[type])) {
-      this.refusal = ERRORS.olderMembers;
-      throw new TooLargeError(this.refusal);
-    }
     this.#fieldsExpire = fieldsExpire;
     this.#value.begin(type, fieldsExpire);
   }

@@ -117,8 +117,6 @@ export const restore = genericCommand({
   since: '2.6.0',
   summary: 'Creates a key from a payload that DUMP returned on Holdfast, Redis or Valkey.',
   complexity: 'O(N*log(N)) for sorted sets, otherwise O(N), N = elements and their bytes',
-  // The payload may contain a stream or a hash with expiring fields.
-  formatLevel: 2,
   flags: ['write', 'denyoom'],
   categories: ['keyspace', 'write', 'dangerous'],
   keys: [oneKey(1, ['OW', 'update'])],

@@ -95,7 +95,6 @@ const SETS_EXPIRY = {
   complexity: 'O(N), N = fields named',
   flags: ['write', 'denyoom', 'fast'],
   keys: [oneKey(1, ['RW', 'update'])],
-  formatLevel: 2,
 } as const;
 
 export const hexpire = hashCommand({

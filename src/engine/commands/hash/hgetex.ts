@@ -52,6 +52,5 @@ export const hgetex = hashCommand({
   flags: ['write', 'fast'],
   keys: [oneKey(1, ['RW', 'access', 'update'])],
   arguments: [KEY, expirationArgument('PERSIST'), FIELDS_ARGUMENT],
-  formatLevel: 2,
   run,
 });

@@ -172,6 +172,5 @@ export const hsetex = hashCommand({
       ],
     },
   ],
-  formatLevel: 2,
   run,
 });

@@ -8,7 +8,6 @@ import type {
   KeySpec,
 } from '#engine/commands/spec.ts';
 import { JsonBudgetError, JsonError } from '#storage/json/errors.ts';
-import { JSON_LEVEL } from '#storage/keyspace/record.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { JsonCall } from './call.ts';
 
@@ -53,7 +52,6 @@ export function jsonCommand(command: JsonCommand): CommandSpec {
     categories: ['json', reads ? 'read' : 'write'],
     keys: [{ flags, begin: { index }, find: { last, step, limit: 0 } }],
     scope: 'keys',
-    ...(reads ? {} : { formatLevel: JSON_LEVEL }),
     arguments: command.arguments,
     run: (context) => runCommand(command, context),
   });

@@ -6,7 +6,6 @@ import { SEED } from '#base/testing/seeds.ts';
 import { engineOf } from '#engine/commands/server/version.ts';
 import { Engine } from '#engine/commands/testing/engine.ts';
 import { parseEventClasses } from '#storage/keyspace/key-events.ts';
-import { ERRORS } from '#protocol/resp/errors.ts';
 import { TestHost } from '#node/session/testing/host.ts';
 
 const DOCUMENT = '{"n":1,"s":"a\\n","b":true,"a":[1,2.0,[3]],"o":{"n":2.5,"z":null}}';
@@ -180,16 +179,6 @@ test.each(['Eng', 'End'])('with the classes %s, only changes raise events', (cla
   for (const line of ['SET k $ [1]', 'DEL k $.x', 'ARRPOP k', 'ARRPOP k', 'DEL k', 'SET k $ 1'])
     send(`JSON.${line}`);
   expect(raised).toEqual(['json.set', 'json.arrpop', 'json.del', 'new', 'json.set']);
-});
-
-test('no document is created while a member of the previous release is in the shard', () => {
-  const payload = payloadOf(start().engine.call('DUMP', 'k'));
-  const host = new TestHost();
-  const client = host.connect();
-  host.formatLevel = 5;
-  expect(client.send('JSON.SET', 'k', '$', '1')).toBe(`-${ERRORS.olderMembers}\r\n`);
-  expect(client.send('RESTORE', 'k', '0', payload)).toBe(`-${ERRORS.olderMembers}\r\n`);
-  expect(host.keyspace.size).toBe(0);
 });
 
 test.each([

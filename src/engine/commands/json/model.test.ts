@@ -177,13 +177,12 @@ describe.each(seeds(3))('seed %i', (seed) => {
     }
   });
 
-  test('a slot copy follows the changes and reports its format level', () => {
+  test('a slot copy follows the changes', () => {
     const run = new Run(seed + 300);
     const { effects } = run.keyspace;
     for (let round = 0; round < 5; round++) {
       const out = new ByteWriter();
       const copy = run.keyspace.copySlots(0, SLOT_COUNT - 1, out);
-      expect(copy.formatLevel).toBe(0);
       for (let isDone = false; !isDone;) {
         isDone = copy.step(500);
         effects.clear();
@@ -192,7 +191,7 @@ describe.each(seeds(3))('seed %i', (seed) => {
       }
       const { keyspace } = new Driver('replica', [7, 8]);
       keyspace.apply(out.bytes, 0, out.length);
-      expect([keyspace.digest(), copy.formatLevel]).toEqual([run.keyspace.digest(), 6]);
+      expect(keyspace.digest()).toBe(run.keyspace.digest());
     }
   });
 });

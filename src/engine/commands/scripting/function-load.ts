@@ -21,7 +21,6 @@ export const functionLoad = scriptingCommand({
   since: '7.0.0',
   summary: 'Stores a function library in the shard.',
   complexity: 'O(1), plus the code that the library runs while it loads',
-  formatLevel: 3,
   flags: ['write', 'denyoom', 'noscript'],
   categories: ['scripting', 'write'],
   scope: 'keys',

@@ -75,7 +75,6 @@ export const functionRestore = scriptingCommand({
   since: '7.0.0',
   summary: 'Loads the libraries in a FUNCTION DUMP payload from Holdfast or Redis.',
   complexity: 'O(N), N = libraries',
-  formatLevel: 3,
   flags: ['write', 'denyoom', 'noscript'],
   categories: ['scripting', 'write'],
   scope: 'keys',

@@ -146,16 +146,3 @@ test('a transaction can create an index and search it', () => {
     send(line);
   expect(send('EXEC')).toEqual(['OK', 1, [1, 'k']]);
 });
-
-test('a shard with older members refuses what they could not read in the catalog', () => {
-  const { send, host } = start();
-  host.formatLevel = 6;
-  for (const line of [
-    'FT.CREATE g SCHEMA g GEO',
-    'FT.ALTER i SCHEMA ADD g GEO',
-    'FT.SYNUPDATE i g a b',
-    'FT.DICTADD d a',
-  ])
-    expect(send(line)).toMatch(/older version/);
-  expect(send('FT.CREATE t SCHEMA t TAG')).toBe('OK');
-});

@@ -2,7 +2,7 @@
 import { KEY_READ, KEY_READ_WRITE } from '#protocol/acl/selector.ts';
 import { stringOf } from '#engine/search/argument.ts';
 import { ArgumentReader } from '#engine/search/argument-reader.ts';
-import { formatLevelOf, parseSchema } from '#engine/search/schema/parse.ts';
+import { parseSchema } from '#engine/search/schema/parse.ts';
 import {
   CHANGES_CATALOG,
   changeCatalog,
@@ -14,15 +14,11 @@ import {
 
 const BY_SHARDS = 'O(N), N = shards; existing keys are indexed in the background';
 
-/**
- * A vector field makes writes of other values fail, so defining one needs write access to the keys. Returns the
- * definition's format level.
- */
-function checkDefinition(call: SearchCall, args: readonly string[]): number {
+/** A vector field makes writes of other values fail, so defining one needs write access to the keys. */
+function checkDefinition(call: SearchCall, args: readonly string[]): void {
   const schema = parseSchema(args);
   const hasVector = schema.fields.some(({ type }) => type === 'VECTOR');
   requireAccess(call, schema, hasVector ? KEY_READ_WRITE : KEY_READ);
-  return formatLevelOf(schema);
 }
 
 export const ftCreate = searchCommand({
@@ -35,7 +31,8 @@ export const ftCreate = searchCommand({
   operands: ['index'],
   task: (call) => {
     const [, name, ...args] = call.args.map(stringOf);
-    return changeCatalog(call, { kind: 'create', name, args }, checkDefinition(call, args));
+    checkDefinition(call, args);
+    return changeCatalog(call, { kind: 'create', name, args });
   },
 });
 
@@ -51,8 +48,8 @@ export const ftAlter = searchCommand({
     const reader = new ArgumentReader(call.args, 2);
     if (!reader.accept('SCHEMA') || !reader.accept('ADD')) throw reader.unexpected();
     const args = call.args.slice(4).map(stringOf);
-    const level = checkDefinition(call, [...index.args, ...args]);
-    return changeCatalog(call, { kind: 'addFields', indexId: index.id, args }, level);
+    checkDefinition(call, [...index.args, ...args]);
+    return changeCatalog(call, { kind: 'addFields', indexId: index.id, args });
   },
 });
 

@@ -8,7 +8,6 @@ import { KEY_READ } from '#protocol/acl/selector.ts';
 import { answerOrBlock } from '#engine/commands/blocked-command.ts';
 import { mayUsePrefixes } from '#engine/commands/permissions.ts';
 import type { CommandContext, CommandSpec } from '#engine/commands/spec.ts';
-import { CATALOG_LEVEL } from '#storage/keyspace/index-catalog.ts';
 import { type Argument, copyArgument, stringOf } from '#engine/search/argument.ts';
 import type { Catalog, IndexDefinition } from '#engine/search/catalog/catalog.ts';
 import type { CatalogChange } from '#engine/search/catalog/changes.ts';
@@ -61,7 +60,6 @@ export function searchCommand(command: SearchCommand): CommandSpec {
     categories: ['search'],
     keys: [],
     scope: 'keys',
-    formatLevel: CATALOG_LEVEL,
     arguments: arity < 0 ? [...required, options] : required,
     run: (context) => run(context, command),
   });
@@ -84,9 +82,8 @@ export function indexAt(call: SearchCall, at: number): IndexDefinition {
 export function* changeCatalog(
   { coordinator, job }: SearchCall,
   change: CatalogChange,
-  level = CATALOG_LEVEL,
 ): Task<Answer> {
-  yield* coordinator.changeCatalog(job, change, level);
+  yield* coordinator.changeCatalog(job, change);
   return ({ reply }) => reply.ok();
 }
 

@@ -1,5 +1,3 @@
-/** Implements the commands for the synonyms of an index, and for the dictionaries that FT.SPELLCHECK reads. */
-import { EXTENDED_CATALOG_LEVEL } from '#storage/keyspace/index-catalog.ts';
 import { stringOf } from '#engine/search/argument.ts';
 import type { Task } from '#engine/search/distributed/job.ts';
 import { SearchError } from '#engine/search/errors.ts';
@@ -28,11 +26,7 @@ export const ftSynupdate = searchCommand({
     // The option only avoids work. Queries expand synonyms, so no document is indexed again.
     const words = rest.slice(Number(rest[0].toUpperCase() === 'SKIPINITIALSCAN')).map(lowerCase);
     if (words.length === 0) throw new SearchError('ERR missing the words of the group');
-    return changeCatalog(
-      call,
-      { kind: 'addSynonyms', indexId: indexAt(call, 1).id, group, words },
-      EXTENDED_CATALOG_LEVEL,
-    );
+    return changeCatalog(call, { kind: 'addSynonyms', indexId: indexAt(call, 1).id, group, words });
   },
 });
 
@@ -69,7 +63,7 @@ function* changeDictionary(call: SearchCall, kind: 'addWords' | 'deleteWords'): 
   const [, name, ...words] = call.args.map(stringOf);
   const [given, old] = [new Set(words), new Set(dictionaryOf(call))];
   const { size } = kind === 'addWords' ? given.difference(old) : given.intersection(old);
-  yield* changeCatalog(call, { kind, name, words }, EXTENDED_CATALOG_LEVEL);
+  yield* changeCatalog(call, { kind, name, words });
   return ({ reply }) => reply.integer(size);
 }
 

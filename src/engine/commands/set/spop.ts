@@ -1,6 +1,6 @@
 /** Implements SPOP, which removes and returns random members of a set. */
 import { KEY, oneKey, setCommand } from '#engine/commands/define.ts';
-import { effectBytesOf, mayWrite, replyIsLost } from '#engine/commands/memory-limits.ts';
+import { replyIsLost } from '#engine/commands/memory-limits.ts';
 import { raiseShrunk } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
@@ -54,9 +54,6 @@ function popMembers(context: CommandContext): void {
     reply.limitError(MEMORY_ERRORS.reply(replyBytes));
     return;
   }
-  // Compact effects are smaller than the reply.
-  if (!keyspace.hasCompactEffects && !mayWrite(context, 0, effectBytesOf(context, 1, count, bytes)))
-    return;
   reply.set(count);
   for (let left = count; left > 0; left--) popMember(context);
   raiseShrunk(context, 'spop');

@@ -1,5 +1,3 @@
-/** Helpers for sorted-set commands that look up a sorted set, find members and write them to the reply. */
-import { effectBytesOf, mayWrite } from '#engine/commands/memory-limits.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 
@@ -34,25 +32,4 @@ export function replyMember({ keyspace, reply }: CommandContext, withScores: boo
   if (withScores && reply.protocol === 3) reply.array(2);
   reply.bulkRange(sortedSets.member);
   if (withScores) reply.double(sortedSets.score);
-}
-
-/**
- * Checks that the effects of removing `count` members, starting at rank `first` of the most recently found sorted set,
- * fit the memory budget. They always do at format level 7. Writes an error and returns false otherwise.
- */
-export function mayRemoveRanks(
-  context: CommandContext,
-  keyAt: number,
-  first: number,
-  count: number,
-): boolean {
-  if (count <= 1 || context.keyspace.hasCompactEffects) return true;
-  const { sortedSets } = context.keyspace;
-  let bytes = 0;
-  sortedSets.seek(first);
-  for (let left = count; left > 0; left--) {
-    bytes += sortedSets.member.length;
-    sortedSets.next();
-  }
-  return mayWrite(context, 0, effectBytesOf(context, keyAt, count, bytes));
 }

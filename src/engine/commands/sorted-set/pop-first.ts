@@ -5,7 +5,7 @@ import { readKeysEnd, readPopCount } from '#engine/commands/pop-from-first.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { findSortedSet } from './find-sorted-set.ts';
-import { mayPop, popMembers } from './pop-members.ts';
+import { popMembers } from './pop-members.ts';
 
 export interface PopFirst {
   /** The keys are the arguments from `from` (inclusive) to `end` (exclusive). */
@@ -42,7 +42,6 @@ export function popFirst(context: CommandContext, pop: PopFirst): boolean {
     if (found === 'refused') return true;
     if (found === 'none') continue;
     const count = Math.min(pop.count, keyspace.sortedSets.size);
-    if (!mayPop(context, keyAt, pop.highest, count)) return true;
     reply.array(2);
     reply.bulk(given.bytes, given.start(keyAt), given.end(keyAt));
     reply.array(count);

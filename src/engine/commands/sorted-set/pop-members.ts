@@ -3,7 +3,7 @@ import { replyIsLost } from '#engine/commands/memory-limits.ts';
 import { raiseShrunk } from '#engine/commands/notify.ts';
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { findSortedSet, mayRemoveRanks } from './find-sorted-set.ts';
+import { findSortedSet } from './find-sorted-set.ts';
 
 /** Runs ZPOPMIN or ZPOPMAX. In RESP3, members and scores are nested in pairs if a count is given. */
 export function popFromKey(context: CommandContext, highest: boolean): void {
@@ -24,21 +24,9 @@ export function popFromKey(context: CommandContext, highest: boolean): void {
   const found = findSortedSet(context, 1);
   if (found === 'refused') return;
   const count = found === 'none' ? 0 : Math.min(wanted, keyspace.sortedSets.size);
-  if (!mayPop(context, 1, highest, count)) return;
   const nested = args.count === 3 && reply.protocol === 3;
   reply.array(nested ? count : count * 2);
   popMembers(context, 1, highest, count, nested);
-}
-
-/** Checks that {@link popMembers} fits the memory budget. Writes an error and returns false otherwise. */
-export function mayPop(
-  context: CommandContext,
-  keyAt: number,
-  highest: boolean,
-  count: number,
-): boolean {
-  const first = highest && count > 0 ? context.keyspace.sortedSets.size - count : 0;
-  return mayRemoveRanks(context, keyAt, first, count);
 }
 
 /**

@@ -5,7 +5,7 @@ import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import type { KeyEvent } from '#storage/keyspace/key-events.ts';
 import { type Bounds, MemberBounds, ScoreBounds } from './bounds.ts';
-import { findSortedSet, mayRemoveRanks } from './find-sorted-set.ts';
+import { findSortedSet } from './find-sorted-set.ts';
 
 /**
  * Parses `bounds` from arguments 2 and 3 and removes the members in range. `malformed` is the error for invalid bounds.
@@ -56,7 +56,6 @@ function removeRanks(
   if (count > 0 && count === sortedSets.size) {
     keyspace.delete(bytes, keyStart, keyEnd);
   } else {
-    if (!mayRemoveRanks(context, 1, first, count)) return;
     sortedSets.removeRanks(bytes, keyStart, keyEnd, first, count);
   }
   if (count > 0) raiseShrunk(context, event);

@@ -83,11 +83,9 @@ const EFFECT_BYTES = 48;
  */
 export function maxPendingChanges(
   { args, keyspace, session }: CommandContext,
-  keyAt: number,
   groupAt: number,
 ): number {
-  const keyBytes = keyspace.hasCompactEffects ? 0 : args.length(keyAt);
-  const nameBytes = keyBytes + args.length(groupAt) + args.length(groupAt + 1);
+  const nameBytes = args.length(groupAt) + args.length(groupAt + 1);
   return Math.max(
     1,
     Math.floor((session.limits.writeBytes - keyspace.effects.length) / (nameBytes + EFFECT_BYTES)),

@@ -71,15 +71,13 @@ export class Deletion {
    * @param groupBytes the length of the name of the group that acknowledges the entries, or 0.
    */
   check(context: CommandContext, groupBytes: number): boolean {
-    const { args, keyspace, reply } = context;
+    const { keyspace, reply } = context;
     const groups = keyspace.streamGroups;
     for (let i = 0; i < this.idCount; i++) {
       if (!readId(context, this.#idsAt + i, this.id)) return false;
     }
-    const isCompact = keyspace.hasCompactEffects;
-    const perEffect = (isCompact ? 0 : args.length(1)) + EFFECT_BYTES;
-    // The limit on the request already bounds the compact effects of the IDs themselves.
-    let effectBytes = this.idCount * ((isCompact ? 0 : 2 * perEffect) + groupBytes);
+    // The limit on the request already bounds the effects of the IDs themselves.
+    let effectBytes = this.idCount * groupBytes;
     const visitsGroups = this.#policy === 'ACKED' || this.#policy === 'DELREF';
     if (visitsGroups && this.idCount * groups.count > MAX_LOOKUPS) {
       reply.error(ERRORS.tooManyGroupLookups(MAX_LOOKUPS));
@@ -87,7 +85,7 @@ export class Deletion {
     }
     for (let more = this.#policy === 'DELREF' && groups.first(); more; more = groups.next()) {
       const nameBytes = groups.name.end - groups.name.start;
-      effectBytes += Math.min(this.idCount, groups.pendingCount) * (perEffect + nameBytes);
+      effectBytes += Math.min(this.idCount, groups.pendingCount) * (EFFECT_BYTES + nameBytes);
     }
     return mayWrite(context, 0, effectBytes);
   }

@@ -80,7 +80,7 @@ export class PolicyTrim {
       if (!(isPending && this.keepsReferenced)) {
         if (leading === visited) leading++;
         else if (applies) streams.delete(args.bytes, args.start(1), args.end(1), id);
-        else this.#countEffect(context, 0);
+        else this.#effectBytes += EFFECT_BYTES;
         removed++;
       }
       const hasChanged = applies && (isPending || leading <= visited);
@@ -123,13 +123,8 @@ export class PolicyTrim {
       if (this.keepsReferenced) return true;
       isPending = true;
       if (applies) groups.acknowledge(args.bytes, args.start(1), args.end(1), id);
-      else this.#countEffect(context, groups.name.length);
+      else this.#effectBytes += EFFECT_BYTES + groups.name.length;
     }
     return isPending;
-  }
-
-  #countEffect({ args, keyspace }: CommandContext, nameBytes: number): void {
-    const keyBytes = keyspace.hasCompactEffects ? 0 : args.length(1);
-    this.#effectBytes += EFFECT_BYTES + keyBytes + nameBytes;
   }
 }

@@ -159,7 +159,7 @@ export class StreamReader implements BlockedCommand {
   #replyPending(context: CommandContext, i: number): void {
     const { args, keyspace, reply } = context;
     const { groupAt, keysAt } = this.options;
-    const most = Math.min(this.options.maxEntries, maxPendingChanges(context, keysAt + i, groupAt));
+    const most = Math.min(this.options.maxEntries, maxPendingChanges(context, groupAt));
     const { streams, streamGroups: groups, nowMs } = keyspace;
     const [start, end] = [args.start(keysAt + i), args.end(keysAt + i)];
     beginStream(context, keysAt + i);

@@ -19,10 +19,9 @@ function run(context: CommandContext): void {
     return;
   }
   if (!checkIds(context, 3, id)) return;
-  // Compact effects exceed the request only by the repeated name of the group.
-  const isSmall =
-    keyspace.hasCompactEffects && args.length(2) * args.count <= context.session.limits.writeBytes;
-  if (!isSmall && args.count - 3 > maxPendingChanges(context, 1, 2)) {
+  // The effects exceed the request only by the repeated name of the group.
+  const isSmall = args.length(2) * args.count <= context.session.limits.writeBytes;
+  if (!isSmall && args.count - 3 > maxPendingChanges(context, 2)) {
     reply.limitError(ERRORS.tooManyForKey);
     return;
   }

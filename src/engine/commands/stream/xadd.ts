@@ -74,7 +74,6 @@ export const xadd = streamCommand({
   complexity: 'O(log(N)), N = blocks of the stream; trimming adds O(M), M = entries removed',
   flags: ['write', 'denyoom', 'fast'],
   keys: [oneKey(1, ['RW', 'update'])],
-  formatLevel: 2,
   arguments: [
     KEY,
     {

@@ -55,7 +55,7 @@ function run(context: CommandContext): void {
   if (!findGroupOfKey(context) || !mayGrow(context)) return;
   if (!mayNameConsumer(context, 3)) return;
   useConsumer(context, 1, 3);
-  claim(context, Math.min(count, maxPendingChanges(context, 1, 2)), minIdleMs, onlyIds);
+  claim(context, Math.min(count, maxPendingChanges(context, 2)), minIdleMs, onlyIds);
 }
 
 /**

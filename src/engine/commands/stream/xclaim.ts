@@ -78,7 +78,7 @@ function run(context: CommandContext): void {
   if (!options.read(context, idsEnd) || skipsEvents(context, 1, lastId)) return;
   // `holdfast copy` recreates a released entry with FORCE.
   if (!options.force && !mayNameConsumer(context, 3)) return;
-  if (idsEnd - 5 > maxPendingChanges(context, 1, 2)) {
+  if (idsEnd - 5 > maxPendingChanges(context, 2)) {
     reply.limitError(ERRORS.tooManyForKey);
     return;
   }

@@ -151,7 +151,6 @@ const create = streamCommand({
   complexity: 'O(1)',
   flags: ['write', 'denyoom'],
   keys: [oneKey(2, ['RW', 'insert'])],
-  formatLevel: 2,
   arguments: [
     KEY,
     { name: 'group', type: 'string' },

@@ -73,7 +73,7 @@ function run(context: CommandContext): void {
   }
   const { idsAt, idCount } = options;
   for (let i = 0; i < idCount; i++) if (!readId(context, idsAt + i, id)) return;
-  const nameBytes = (keyspace.hasCompactEffects ? 0 : args.length(1)) + args.length(2);
+  const nameBytes = args.length(2);
   if (!mayGrow(context) || !mayWrite(context, 0, idCount * (nameBytes + EFFECT_BYTES))) return;
   const { streams, streamGroups: groups } = keyspace;
   let released = 0;

@@ -148,7 +148,6 @@ export class Engine {
         clusterMode: true,
         engine: this.engine,
         zone: '',
-        formatLevel: Infinity,
         functions: { running: null },
         settings: this.#settings,
         memory: new MemoryGate({

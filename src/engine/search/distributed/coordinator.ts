@@ -4,7 +4,7 @@
  */
 import { text } from '#base/bytes.ts';
 import type { Steps } from '#base/steps.ts';
-import { CATALOG_LEVEL, installCatalog } from '#storage/keyspace/index-catalog.ts';
+import { installCatalog } from '#storage/keyspace/index-catalog.ts';
 import { decodeLibraries, encodeLibraries } from '#storage/keyspace/libraries.ts';
 import { type Argument, stringOf } from '#engine/search/argument.ts';
 import { Catalog, EMPTY_CATALOG, type IndexDefinition } from '#engine/search/catalog/catalog.ts';
@@ -23,7 +23,6 @@ import { type Job, type Task, WAIT } from './job.ts';
 import type { LocalIndexes } from './local-indexes.ts';
 import type { Operation, ShardRequest } from './messages.ts';
 import type { ReadGuard } from './read-guard.ts';
-import { OLDER_SHARD } from './shard-operations.ts';
 import { ALL_SLOTS, flagsOf, isAll, type SlotSet } from './slot-set.ts';
 import type { Transport } from './transport.ts';
 
@@ -117,13 +116,11 @@ export class Coordinator {
     yield* this.#fanOut({ kind: 'deleteDocuments', name, indexId: id });
   }
 
-  /** @param level the format level that every shard needs to read the new catalog. */
-  *changeCatalog(job: Job, change: CatalogChange, level: number): Task<void> {
-    const { memberId, clock, keyspace, ownedSlots, formatLevel } = this.#host;
+  *changeCatalog(job: Job, change: CatalogChange): Task<void> {
+    const { memberId, clock, keyspace, ownedSlots } = this.#host;
     const changeId = `${memberId}/${clock.wallMs()}/${this.#changes++}`;
     if (job.isAtomic && isAll(ownedSlots)) {
       // The change is part of the transaction's log entry, and no other shard needs it.
-      if (formatLevel < level) throw new SearchError(OLDER_SHARD);
       installCatalog(
         keyspace.indexCatalog,
         applyChange(this.#indexes.currentCatalog(), change, changeId, keyspace.nowMs),
@@ -132,8 +129,6 @@ export class Coordinator {
     }
     if (job.isAtomic)
       throw new SearchError('ERR with several shards, an index cannot be created in a transaction');
-    job.timeoutHint = 'a shard is unavailable';
-    if (level > CATALOG_LEVEL) yield* this.#fanOut({ kind: 'checkLevel', level });
     job.timeoutHint = UNKNOWN_OUTCOME;
     const [next] = yield* this.#fanOut(
       { kind: 'changeCatalog', change, changeId },

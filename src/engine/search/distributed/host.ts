@@ -25,8 +25,6 @@ export interface SearchHost extends SearchLimits {
   /** Slots are changing their owner, so reads must wait. */
   readonly holdsReads: boolean;
   readonly mayWrite: boolean;
-  /** The format level that all members of this shard support. */
-  readonly formatLevel: number;
   readonly newestBatch: number;
   readonly waitsForCommit: boolean;
   /** Runs `change` as an execution unit. Returns the batch that a reply based on the keyspace must then wait for. */

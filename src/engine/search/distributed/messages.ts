@@ -7,7 +7,7 @@ import type { SlotSet } from './slot-set.ts';
 
 /** The shard must resolve `name` to the same index as the coordinator did. */
 export interface IndexOperation {
-  /** `pass` is a query with a {@link Pass}. It has its own kind, so that an older shard refuses it. */
+  /** `pass` is a query with a {@link Pass}. */
   readonly kind: 'query' | 'pass' | 'statistics' | 'deleteDocuments';
   readonly pass?: Pass;
   readonly name: string;
@@ -17,7 +17,8 @@ export interface IndexOperation {
 export type Operation =
   | IndexOperation
   | { readonly kind: 'readCatalog'; readonly knownVersion: number }
-  | { readonly kind: 'checkLevel'; readonly level: number }
+  /** Only members of 0.3.0 send this, before they change the catalog. */
+  | { readonly kind: 'checkLevel' }
   | { readonly kind: 'installCatalog' }
   | { readonly kind: 'changeCatalog'; readonly change: CatalogChange; readonly changeId: string };
 

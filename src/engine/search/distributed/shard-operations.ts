@@ -18,7 +18,7 @@ import type { ReadGuard } from './read-guard.ts';
 import { flagsOf, type SlotSet } from './slot-set.ts';
 
 const NO_BYTES = new Uint8Array(0);
-export const OLDER_SHARD = 'ERR a shard runs an older version; retry after the upgrade';
+const OLDER_SHARD = 'ERR a shard runs an older version; retry after the upgrade';
 
 export class ShardOperations {
   readonly #host: SearchHost;
@@ -58,7 +58,6 @@ export class ShardOperations {
           ? encodeLibraries(catalog.stored)
           : NO_BYTES;
       case 'checkLevel':
-        if (this.#host.formatLevel < operation.level) throw new SearchError(OLDER_SHARD);
         return NO_BYTES;
       case 'installCatalog':
         this.#install(decodeLibraries(bytesOf(args[0])));

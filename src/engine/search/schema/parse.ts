@@ -7,9 +7,6 @@ import { parsePath } from '#storage/json/path/parser.ts';
 import { ArgumentReader } from '#engine/search/argument-reader.ts';
 import { quoted, SearchError } from '#engine/search/errors.ts';
 import type { Path } from '#storage/json/path/syntax.ts';
-import { CATALOG_LEVEL, EXTENDED_CATALOG_LEVEL } from '#storage/keyspace/index-catalog.ts';
-import { ENGLISH } from '#engine/search/text/languages.ts';
-import { FLOAT32 } from './element-types.ts';
 import { parseIndexOptions } from './index-options.ts';
 import type { Field, IndexSchema } from './schema.ts';
 import { parseVectorOptions } from './vector-options.ts';
@@ -45,21 +42,6 @@ export function parseSchema(args: readonly string[]): IndexSchema {
     fields.push(field);
   } while (!reader.isAtEnd);
   return { ...options, fields, synonyms: [] };
-}
-
-/** Returns the first format level whose members can read this definition. */
-export function formatLevelOf(schema: IndexSchema): number {
-  const { filter, language, languageField, scoreField, payloadField, fields } = schema;
-  const isOriginal =
-    language === ENGLISH &&
-    [filter, languageField, scoreField, payloadField].every((option) => option === null) &&
-    fields.every((field) => {
-      if (field.type === 'VECTOR') return field.elementType === FLOAT32;
-      return field.type === 'TEXT'
-        ? field.phonetic === ''
-        : field.type === 'TAG' || field.type === 'NUMERIC';
-    });
-  return isOriginal ? CATALOG_LEVEL : EXTENDED_CATALOG_LEVEL;
 }
 
 function parseField(

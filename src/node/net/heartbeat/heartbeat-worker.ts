@@ -53,8 +53,7 @@ tls?.start();
 const links = new PeerLinks(
   {
     transport: transportOf(given.ioPath),
-    // These links carry only heartbeats, and a peer closes one that brings a larger frame.
-    self: { ...self, takesMessages: false },
+    self,
     host,
     port,
     tls,

@@ -5,9 +5,6 @@
  *
  * Bit 52 of the time is the busy flag. It means that the leader's command thread is, or recently was, in a long
  * event-loop iteration and cannot send Raft messages, so followers tolerate a longer gap in those messages.
- *
- * A follower of an older version does not know the flag and treats it as part of the time. That is compatible, because
- * a follower only echoes the time, and the leader separates the flag from the time again.
  */
 import { ByteReader, ByteWriter } from '#base/bytes.ts';
 import type { Beat } from './heartbeat-side.ts';

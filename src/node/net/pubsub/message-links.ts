@@ -154,6 +154,7 @@ export class MessageLinks {
   }
 }
 
+/** A heartbeat link carries only heartbeats, and its peer closes it after a larger frame. */
 function takesMessages({ identity }: Pick<Link, 'identity'>): boolean {
-  return identity !== null && identity.takesMessages && identity.kind !== 'log';
+  return identity?.link === 'peer' && identity.kind !== 'log';
 }

@@ -93,13 +93,12 @@ async function settle(sender: Peer, { received }: Peer): Promise<string[]> {
   return received.splice(0).filter((one) => !one.startsWith('99 '));
 }
 
-test('a message is relayed to the data members that support it, in all shards or only in this shard', async () => {
+test('a message is relayed to the data members, in all shards or only in this shard', async () => {
   const sender = await listen(1, {});
   const others = {
     'same shard': await listen(2, {}),
     'other shard': await listen(3, { shard: '0002' }),
     'log member': await listen(4, { kind: 'log' }),
-    'older version': await listen(5, { takesMessages: false }),
   };
   const peers = Object.values(others);
   expect(sender.links.hasRelayTargets).toBe(false);
@@ -123,7 +122,6 @@ test('a message is relayed to the data members that support it, in all shards or
     ['same shard', toAll, 'to the shard', '99 end'],
     ['other shard', toAll, '99 end'],
     ['log member', '99 end'],
-    ['older version', '99 end'],
   ]);
 });
 

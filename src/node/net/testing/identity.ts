@@ -16,10 +16,7 @@ export function identityOf(number: number, own: Partial<PeerIdentity> = {}): Pee
     clientPort: 0,
     pulsePort: 0,
     sentinelPort: 0,
-    formatLevel: 1,
-    takesMessages: true,
-    allowsSilence: true,
-    takesTunnels: true,
+    formatLevel: 8,
     link: 'peer',
     ...own,
   };

@@ -156,21 +156,3 @@ for (const [name, input] of [
     }
   });
 }
-
-test('below format level 7, a command is refused if key length times element count is too large, alone and in MULTI', () => {
-  const host = new TestHost();
-  host.formatLevel = 6;
-  const client = host.connect();
-  const elements = Array.from({ length: 1000 }, (_, i) => i);
-  const long = 'k'.repeat(2000);
-  expect(client.send('SADD', long, ...elements)).toMatch(
-    /^-ERR key length multiplied by element count/,
-  );
-  expect(client.send('SADD', 'short', ...elements)).toBe(':1000\r\n');
-  expect(client.send('SADD', long, 'one')).toBe(':1\r\n');
-  client.send('MULTI');
-  client.send('SADD', long, ...elements.slice(0, 400));
-  expect(client.connection.state).toBe('open');
-  client.send('SADD', long, ...elements.slice(0, 400));
-  expect(client.connection.state).toBe('closed');
-});

@@ -6,7 +6,6 @@ import { SLOT_COUNT } from '#base/slot.ts';
 import type { CommandEntry } from '#engine/commands/command-index.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
-import { COMPACT_LEVEL } from '#storage/keyspace/effects/effects.ts';
 import {
   CROSS_SLOT,
   growsMemory,
@@ -329,7 +328,7 @@ function isRouted<S extends Client>(
   // A command that is only queued need not wait: EXEC waits for the whole transaction. Its checks need the shard's
   // format level, though, which is too low while the member rebuilds its keyspace.
   const isQueued = session.transaction.open && !entry.runsInMulti;
-  if (isQueued && host.formatLevel >= Math.max(entry.formatLevel, COMPACT_LEVEL)) {
+  if (isQueued && host.formatLevel >= entry.formatLevel) {
     host.waits.delete(session);
     return true;
   }
@@ -358,7 +357,7 @@ function queue<S extends Client>(
 ): void {
   const { transaction, output } = session;
   // A transaction that will be aborted does not store its commands.
-  if (!transaction.broken) transaction.add(entry, args, host.formatLevel);
+  if (!transaction.broken) transaction.add(entry, args);
   const { decoder } = session.input;
   if (transaction.bytes > decoder.requestBytes) {
     transaction.abort();

@@ -1,6 +1,6 @@
 /** Tests that a client and its scripts pass the same checks. test/sim/following covers replicated commands. */
 import { expect, test } from 'vitest';
-import { TestHost } from '#node/session/testing/host.ts';
+import { TestHost, withNewFormat } from '#node/session/testing/host.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { MEMORY_ERRORS } from '#protocol/resp/memory-errors.ts';
 import { prefixOf } from '#storage/keyspace/databases.ts';
@@ -8,21 +8,19 @@ import { prefixOf } from '#storage/keyspace/databases.ts';
 const CALL = 'return redis.pcall(unpack(ARGV))';
 const RESERVED = Uint8Array.of(...prefixOf(3), 0x6b);
 const KEY_BYTES = 20;
-const FIELDS = Array.from({ length: 100 }, () => 'f');
 
 test.each([
   ['a reserved key', ['SET', RESERVED, 'v'], ERRORS.reservedKeyPrefix],
   ['a newer format', ['XADD', 'k', '*', 'f', 'v'], ERRORS.olderMembers],
   ['a long key', ['SET', 'k'.repeat(KEY_BYTES + 1), 'v'], MEMORY_ERRORS.keyName(KEY_BYTES)],
-  ['a repeated key', ['HSET', 'k'.repeat(KEY_BYTES), ...FIELDS], ERRORS.tooManyForKey],
 ])('%s is refused alike for clients and scripts, before any OOM error', (_, words, error) => {
   for (const clusterMode of [true, false]) {
-    const host = new TestHost();
+    const host = new TestHost(undefined, withNewFormat('xadd'));
     const client = host.connect();
     host.clusterMode = clusterMode;
-    host.formatLevel = 1;
+    host.formatLevel = 8;
     host.runOutOf('memory');
-    host.limits = { ...host.limits, keyBytes: KEY_BYTES, queryBufferBytes: 2000 };
+    host.limits = { ...host.limits, keyBytes: KEY_BYTES };
     expect(client.send(...words)).toBe(`-${error}\r\n`);
     expect(client.send('EVAL', CALL, 0, ...words)).toBe(`-${error}\r\n`);
   }

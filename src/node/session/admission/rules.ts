@@ -8,7 +8,6 @@ import type { CommandEntry, CommandIndex } from '#engine/commands/command-index.
 import { extractKeys, KeyPositions } from '#engine/commands/keys.ts';
 import type { CommandLimits } from '#engine/commands/memory-limits.ts';
 import type { ShardState } from '#node/session/host.ts';
-import { keyBytesInEffects } from '#node/session/transaction.ts';
 import type { Arguments } from '#protocol/resp/arguments.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 import { MEMORY_ERRORS } from '#protocol/resp/memory-errors.ts';
@@ -17,8 +16,7 @@ import { hasPrefix } from '#storage/keyspace/databases.ts';
 export type Origin = 'client' | 'script' | 'replication';
 
 /** The reason why a well-formed command cannot run on this member. */
-export type Fault =
-  'reservedKey' | 'olderMembers' | 'longKey' | 'repeatedKey' | 'longArgument' | 'longCommand';
+export type Fault = 'reservedKey' | 'olderMembers' | 'longKey' | 'longArgument' | 'longCommand';
 
 export type RulesHost = Pick<ShardState, 'clusterMode' | 'formatLevel' | 'limits'>;
 
@@ -50,9 +48,6 @@ export function checkCommand(
   if (!hasSlot && namesReservedKey(entry, args)) return 'reservedKey';
   if (entry.formatLevel > formatLevel) return 'olderMembers';
   if (growsLongKey(entry, args, limits)) return 'longKey';
-  // A replicated command cannot be split, so it may fill a whole log record.
-  const maxBytes = origin === 'replication' ? limits.writeBytes : limits.queryBufferBytes;
-  if (keyBytesInEffects(entry, args, formatLevel) > maxBytes) return 'repeatedKey';
   // The decoder limits the size of a client's request, and the unit that of a replicated command.
   return origin === 'script' ? checkSize(args, limits) : null;
 }
@@ -65,8 +60,6 @@ export function errorOfFault(fault: Fault, limits: CommandLimits): string {
       return ERRORS.olderMembers;
     case 'longKey':
       return MEMORY_ERRORS.keyName(limits.keyBytes);
-    case 'repeatedKey':
-      return ERRORS.tooManyForKey;
     case 'longArgument':
       return MEMORY_ERRORS.string(limits.bulkBytes);
     case 'longCommand':

@@ -1,10 +1,10 @@
 /**
  * Stores the scripts of SCRIPT LOAD in the shard's log, so that they survive failovers and restarts.
  *
- * SCRIPT LOAD and SCRIPT FLUSH are not write commands, so they must succeed when the member cannot write: on a replica,
- * with a full disk, or while the shard has members of an older version. They then change only the member's cache
- * (script-cache.ts), and this class logs the change as soon as the member can write. CLIENT PAUSE WRITE does not delay
- * them, because they change no key, and a pause often precedes a switchover that would discard the change.
+ * SCRIPT LOAD and SCRIPT FLUSH are not write commands, so they must succeed when the member cannot write: on a replica
+ * or with a full disk. They then change only the member's cache (script-cache.ts), and this class logs the change as
+ * soon as the member can write. CLIENT PAUSE WRITE does not delay them, because they change no key, and a pause often
+ * precedes a switchover that would discard the change.
  */
 import {
   bytesOf,
@@ -12,11 +12,11 @@ import {
   type LibraryMap,
   NO_LIBRARIES,
 } from '#storage/keyspace/libraries.ts';
-import { SCRIPTS_LEVEL, scriptsFit } from '#storage/keyspace/stored-scripts.ts';
+import { scriptsFit } from '#storage/keyspace/stored-scripts.ts';
 import type { ShardState, UnitBoundaries } from '#node/session/host.ts';
 import type { Session } from '#node/session/session.ts';
 
-export type StoreHost = Pick<ShardState, 'formatLevel' | 'gate' | 'keyspace'> &
+export type StoreHost = Pick<ShardState, 'gate' | 'keyspace'> &
   Pick<UnitBoundaries, 'beginUnit' | 'endUnit'>;
 
 /** A script in the member's cache. Its name is its SHA-1. */
@@ -84,7 +84,7 @@ export class ScriptStore {
   }
 
   get #mayAdd(): boolean {
-    return this.#host.formatLevel >= SCRIPTS_LEVEL && this.#host.gate.allows('scriptLoad');
+    return this.#host.gate.allows('scriptLoad');
   }
 
   /** Logs a deferred flush and then `change`, as an execution unit or as a part of the caller's EXEC. */

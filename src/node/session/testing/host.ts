@@ -44,6 +44,13 @@ export const APP_USER: UserDefinition = {
 
 const commands = new CommandIndex(COMMANDS);
 
+/** Returns the commands, as if the one with this name created data of format level 9. */
+export function withNewFormat(name: string): CommandIndex {
+  return new CommandIndex(
+    COMMANDS.map((spec) => (spec.name === name ? { ...spec, formatLevel: 9 } : spec)),
+  );
+}
+
 /** A connection that records its output. */
 export class TestConnection implements ClientConnection {
   readonly id: number;

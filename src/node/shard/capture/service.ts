@@ -9,7 +9,7 @@ import type { ServingView } from '#node/shard/clients/serving-view.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { MemberOptions, MemberPorts } from '#node/shard/options.ts';
 import { PEER_FRAME_CAPTURE } from '#node/shard/ports.ts';
-import { CAPTURE_LEVEL, type CaptureDefinition, filterOf } from '#protocol/capture/definition.ts';
+import { type CaptureDefinition, filterOf } from '#protocol/capture/definition.ts';
 import type { CaptureStatus } from '#protocol/capture/status.ts';
 import type { Settings } from '#storage/feed/payload.ts';
 import { stateOf } from '#storage/following/records.ts';
@@ -35,7 +35,6 @@ interface CapturingMember
     MemberState,
     | 'applier'
     | 'batches'
-    | 'formatLevel'
     | 'gate'
     | 'keyspace'
     | 'leaseHolds'
@@ -94,7 +93,7 @@ export class CaptureService implements CaptureShard, SenderHost, ReceiverHost {
       captures.slotsChanged();
       this.#loaded();
     }
-    const term = keyspace.recording && this.#blocker === null ? raft.term : 0;
+    const term = keyspace.recording && !this.#isFollowing ? raft.term : 0;
     const hasChanged = settings !== this.#settings || term !== this.#term || captures.needsReload;
     // A paused script keeps the definitions with which it started.
     if (hasChanged && !gate.isLocked) this.#configure(term);
@@ -131,7 +130,6 @@ export class CaptureService implements CaptureShard, SenderHost, ReceiverHost {
 
   /** Identifies the captures that run on this shard, for a slot migration. */
   get signature(): string {
-    if (this.#member.formatLevel < CAPTURE_LEVEL) return '';
     const definitions = this.#definitionsIn(this.#member.settings);
     return definitions
       .map((definition) => `${definition.name}=${filterOf(definition)}`)
@@ -141,13 +139,13 @@ export class CaptureService implements CaptureShard, SenderHost, ReceiverHost {
 
   /** The unused reservations. A following primary returns those that its promotion will make. */
   get reservedBytes(): number {
-    const isPending = this.#member.keyspace.recording && this.#blocker === 'following';
+    const isPending = this.#member.keyspace.recording && this.#isFollowing;
     return isPending ? this.#captures.predictUnusedBytes() : this.#captures.unusedBytes;
   }
 
   status(): readonly CaptureStatus[] {
     const { keyspace, ownership } = this.#member;
-    const idle = keyspace.recording ? (this.#blocker ?? 'replica') : 'replica';
+    const idle = keyspace.recording && this.#isFollowing ? 'following' : 'replica';
     return this.#captures.definitions.map((definition, at) =>
       statusOf(definition, this.#captures.all.at(at) ?? idle, ownership.spans),
     );
@@ -236,10 +234,8 @@ export class CaptureService implements CaptureShard, SenderHost, ReceiverHost {
     return this.#captures.needsCleanUp && this.#settings !== null;
   }
 
-  get #blocker(): 'following' | 'olderMembers' | null {
-    const { host, formatLevel } = this.#member;
-    if (host.following.mode.isFollowing) return 'following';
-    return formatLevel < CAPTURE_LEVEL ? 'olderMembers' : null;
+  get #isFollowing(): boolean {
+    return this.#member.host.following.mode.isFollowing;
   }
 
   /** With async durability, a consumer could read an event whose write is then lost. */

@@ -67,7 +67,13 @@ type ServedMember = GateMember &
   ViewedMember &
   Pick<
     MemberState,
-    'captures' | 'caughtUpOnce' | 'closeLargeBatch' | 'inFlightBytes' | 'time' | 'turn'
+    | 'captures'
+    | 'caughtUpOnce'
+    | 'closeLargeBatch'
+    | 'formatLevel'
+    | 'inFlightBytes'
+    | 'time'
+    | 'turn'
   >;
 
 /** A reply buffer larger than this is freed when it becomes empty. */

@@ -23,7 +23,7 @@ import { ReplicationSession } from '#node/session/replication-session.ts';
 import type { FollowingHost } from '#node/shard/clients/serving-view.ts';
 import { NEWEST_ENGINE_VERSION } from '#base/engine-version.ts';
 import { withOptionsFirst } from './field-options.ts';
-import { checkGrowth, writeTooLarge } from './limits.ts';
+import { checkGrowth } from './limits.ts';
 
 const MINUS = 0x2d;
 const MAX_NAME_LENGTH = 64;
@@ -92,7 +92,6 @@ export class ReplicatedCommands {
     if (fault === 'reservedKey') {
       return refusal(args, 'a key has a reserved prefix', this.#shownKeys(entry, args));
     }
-    if (fault === 'repeatedKey') return writeTooLarge(this.#host);
     const code = fault === 'olderMembers' ? 'OlderMembers' : 'TooLarge';
     return new FollowingRefusal(code, errorOfFault(fault, this.#host.limits));
   }

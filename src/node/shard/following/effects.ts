@@ -69,11 +69,11 @@ function applyAlone(host: ServingView, effect: EffectReader): void {
 function applyRun(host: ServingView, bytes: Uint8Array, start: number, end: number): void {
   if (start === end) return;
   const { keyspace } = host;
-  keyspace.setEffectLevel(host.formatLevel);
+  keyspace.setCompactEffects(true);
   try {
     keyspace.applyAndRecord(bytes, start, end, refuse);
   } finally {
-    keyspace.setEffectLevel(0);
+    keyspace.setCompactEffects(false);
   }
   checkGrowth(host);
 }

@@ -9,7 +9,6 @@ import {
 import { FollowingRefusal } from '#storage/following/refusals.ts';
 import {
   type DemoteRequest,
-  FOLLOWING_LEVEL,
   type FollowingMode,
   type FollowingState,
   type PromoteRequest,
@@ -140,12 +139,6 @@ export class FollowingOperations {
   /** Runs `change` as an execution unit. */
   #write(change: () => void): void {
     const host = this.#host;
-    if (host.formatLevel < FOLLOWING_LEVEL) {
-      throw new FollowingRefusal(
-        'OlderMembers',
-        'a member of this shard runs an older version; upgrade it',
-      );
-    }
     if (!host.gate.allows('followingState')) {
       throw new FollowingRefusal('Busy', 'the primary cannot write now; retry');
     }

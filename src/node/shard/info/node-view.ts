@@ -47,7 +47,7 @@ import { MemoryGate } from '#engine/commands/memory-gate.ts';
 
 export type ViewedMember = InfoMember &
   TestedMember &
-  Pick<MemberState, 'captures' | 'formatLevel' | 'shardTimeMs' | 'users'>;
+  Pick<MemberState, 'captures' | 'shardTimeMs' | 'users'>;
 type ViewedHost = InfoHost &
   TestedHost &
   Pick<
@@ -85,10 +85,6 @@ export class NodeView implements NodePort {
     this.hotKeys = new HotKeys(host.clock, this);
     const { stall } = options;
     this.tests = stall === undefined ? null : new TestCommands(member, host, stall);
-  }
-
-  get formatLevel(): number {
-    return this.#member.formatLevel;
   }
 
   captureStatus(): readonly CaptureStatus[] {

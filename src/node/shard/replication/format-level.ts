@@ -1,9 +1,11 @@
 /**
- * Proposes two kinds of one-time log entries as soon as every member can read them (`format-negotiation.ts`). One
- * records the shard's slots, which until then come from the bootstrap record. The other announces the format level that
- * later entries may use.
+ * Proposes two kinds of one-time log entries. One records the shard's slots, which until then come from the bootstrap
+ * record. The other announces the format level that later entries may use.
+ *
+ * Invariant: a leader becomes the primary only after the slots and the baseline level are logged, so no other code
+ * checks for a lower level. A higher level follows as soon as every member can read it (`format-negotiation.ts`).
  */
-import { FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
+import { BASELINE_LEVEL, FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
 import type { MemberState } from '#node/shard/member-state.ts';
 import type { FormatNegotiation } from './format-negotiation.ts';
 import { encodeOwnership, KIND_OWNERSHIP, LEVEL_KINDS } from '#storage/feed/payload.ts';
@@ -26,9 +28,21 @@ export class FormatEntries {
     this.#proposals = proposals;
   }
 
+  /** Returns true if the baseline is logged, and otherwise proposes it. The leader must have applied its whole log. */
+  reachBaseline(nowMs: number): boolean {
+    const { ownership, formatLevel } = this.#member;
+    if (ownership.logged && formatLevel >= BASELINE_LEVEL) return true;
+    this.#proposeMissing(nowMs);
+    return false;
+  }
+
   tick(nowMs: number): void {
-    const { ownership, formatLevel, serves, raft, applier } = this.#member;
-    if ((ownership.logged && formatLevel === FORMAT_LEVEL) || !serves) return;
+    const { formatLevel, serves } = this.#member;
+    if (formatLevel < FORMAT_LEVEL && serves) this.#proposeMissing(nowMs);
+  }
+
+  #proposeMissing(nowMs: number): void {
+    const { ownership, formatLevel, raft, applier } = this.#member;
     // The membership is final only when its config entry is committed.
     if (raft.transferring || raft.configIndex !== applier.configIndex) return;
     if (!ownership.logged) this.#propose(KIND_OWNERSHIP, nowMs);

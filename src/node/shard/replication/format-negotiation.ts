@@ -4,11 +4,11 @@
  * does not know, and its data would diverge.
  *
  * Invariants:
- * - No entry of a level is proposed before every member has declared that it reads that level.
+ * - No entry above the baseline level is proposed before every member has declared that it reads that level.
  * - A member is never sent entries or snapshots that it cannot read. A member that is downgraded below the level in use
  *   therefore stops replicating.
  */
-import { FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
+import { BASELINE_LEVEL, FORMAT_LEVEL, levelOf } from '#protocol/log/entry.ts';
 import type { Message } from '#node/raft/message.ts';
 import type { Raft } from '#node/raft/raft.ts';
 
@@ -30,8 +30,9 @@ export class FormatNegotiation {
     this.#tooOld = tooOld;
   }
 
-  /** Whether every current member reads `level` and has had recent contact with this leader. */
+  /** Whether every current member reads `level`. Above the baseline, each needs recent contact with this leader. */
   all(level: number, raft: Raft, nowMs: number): boolean {
+    if (level <= BASELINE_LEVEL) return true;
     const { voters, learners } = raft.membership;
     // The map has this member's own level only if an older version is simulated.
     const own = this.#levels.get(raft.id) ?? FORMAT_LEVEL;
@@ -42,7 +43,6 @@ export class FormatNegotiation {
 
   /** Whether `memberId` may be sent data that requires `level`. */
   reads(memberId: string, level: number): boolean {
-    if (level === 0) return true;
     const theirs = this.#levelOf(memberId);
     if (theirs >= level) return true;
     if (this.#reported.get(memberId) !== theirs) this.#tooOld(memberId);
@@ -59,6 +59,6 @@ export class FormatNegotiation {
   }
 
   #levelOf(memberId: string): number {
-    return this.#levels.get(memberId) ?? 0;
+    return this.#levels.get(memberId) ?? BASELINE_LEVEL;
   }
 }

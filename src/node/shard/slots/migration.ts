@@ -2,15 +2,10 @@
 import type { Steps } from '#base/steps.ts';
 import { toleratedExcessBytes } from '#node/shard/eviction.ts';
 import type { SlotMap } from '#node/cluster/slot-map.ts';
-import { formatLevelOf } from '#engine/search/schema/parse.ts';
-import {
-  CATALOG_LEVEL,
-  EXTENDED_CATALOG_LEVEL,
-  installCatalog,
-} from '#storage/keyspace/index-catalog.ts';
+import { installCatalog } from '#storage/keyspace/index-catalog.ts';
 import type { Keyspace } from '#storage/keyspace/keyspace.ts';
 import { decodeLibraries, encodeLibraries } from '#storage/keyspace/libraries.ts';
-import { mergeScripts, SCRIPTS_LEVEL } from '#storage/keyspace/stored-scripts.ts';
+import { mergeScripts } from '#storage/keyspace/stored-scripts.ts';
 import { encodeMigrationEntry, type Span } from '#protocol/slots/entries.ts';
 import { encodeFrame, type MigrationFrame } from '#node/migration/frames.ts';
 import type { IndexSize, MigrationHost } from '#node/migration/host.ts';
@@ -55,8 +50,6 @@ interface MigratingMember
 }
 
 const NO_LIBRARIES = new Uint8Array(0);
-/** The format level that slot migration entries require. */
-const LEVEL = 4;
 
 export class SlotMigration implements MigrationHost {
   readonly shard: string;
@@ -126,7 +119,7 @@ export class SlotMigration implements MigrationHost {
     const { ledger } = this;
     if (ledger.retired) return true;
     const isBusy = ledger.coming.size > 0 || ledger.leaving.size > 0;
-    if (isBusy || this.#member.ownership.ranges.length > 0 || !this.mayBegin) return false;
+    if (isBusy || this.#member.ownership.ranges.length > 0 || this.isFollowing) return false;
     const index = this.propose(encodeMigrationEntry({ op: 'retire' }));
     if (index === 0) return false;
     await this.#proposals.wait(index, this.#member.raft.term);
@@ -153,9 +146,8 @@ export class SlotMigration implements MigrationHost {
     return this.#member.host.statistics.processed;
   }
 
-  get mayBegin(): boolean {
-    if (this.#member.host.following.mode.isFollowing) return false;
-    return this.#member.formatLevel >= LEVEL && this.#member.ownership.logged;
+  get isFollowing(): boolean {
+    return this.#member.host.following.mode.isFollowing;
   }
 
   get formatLevel(): number {
@@ -255,8 +247,8 @@ export class SlotMigration implements MigrationHost {
   }
 
   takeScripts(encoded: Uint8Array): void {
-    const { ownership, host, formatLevel } = this.#member;
-    if (encoded.length === 0 || ownership.ranges.length > 0 || formatLevel < SCRIPTS_LEVEL) return;
+    const { ownership, host } = this.#member;
+    if (encoded.length === 0 || ownership.ranges.length > 0) return;
     const { scripts } = this.keys;
     host.beginUnit();
     for (const script of mergeScripts([scripts.all, decodeLibraries(encoded)]).values()) {
@@ -270,23 +262,13 @@ export class SlotMigration implements MigrationHost {
     return uncommittedBatch === 0 ? encodeLibraries(all) : null;
   }
 
-  get catalogLevel(): number {
-    const { indexes, dictionaries } = this.#member.host.search.catalog;
-    const isExtended =
-      dictionaries.length > 0 ||
-      indexes.some(
-        ({ schema }) => schema.synonyms.length > 0 || formatLevelOf(schema) > CATALOG_LEVEL,
-      );
-    return isExtended ? EXTENDED_CATALOG_LEVEL : 0;
-  }
-
   get captureSignature(): string {
     return this.#member.captures.signature;
   }
 
   takeCatalog(encoded: Uint8Array): void {
-    const { host, formatLevel } = this.#member;
-    if (encoded.length === 0 || formatLevel < CATALOG_LEVEL) return;
+    const { host } = this.#member;
+    if (encoded.length === 0) return;
     host.beginUnit();
     installCatalog(this.keys.indexCatalog, decodeLibraries(encoded));
     host.endUnit(0);

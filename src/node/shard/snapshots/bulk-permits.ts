@@ -9,7 +9,7 @@ import { majorityOf } from '#node/raft/leader/quorum.ts';
 import type { Raft } from '#node/raft/raft.ts';
 import { PEER_FRAME_PERMIT, type Peers } from '#node/shard/ports.ts';
 
-/** `none` means that commits need every voter, or that the leader does not answer, as version 0.2.0 does not. */
+/** `none` means that commits need every voter, or that the leader does not answer. */
 export type Permit = (typeof PERMITS)[number];
 
 /** A request is an empty frame, and an answer is one byte with an index into this list. */

@@ -347,7 +347,7 @@ export class Checkpoints {
     return Math.max(0, applier.appliedIndex - fromIndex) * ports.disk.maxFillerBytes;
   }
 
-  /** A primary with smaller sectors, or of version 0.2.0, does not know how long this member's log is. */
+  /** A primary with smaller sectors does not know how long this member's log is. */
   #askIfFilled(nowMs: number): void {
     const { raft, ports, limits } = this.#parts;
     if (nowMs < this.#askAtMs || raft.role !== 'follower' || raft.leaderId === '') return;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findUnreadable, selectIndexes, type SourceIndex } from './indexes.ts';
+import { selectIndexes, type SourceIndex } from './indexes.ts';
 import { findConflict } from './libraries.ts';
 
 const words = (text: string): string[] => text.split(' ');
@@ -50,16 +50,6 @@ test.each<[string, SourceIndex['synonymDump']]>([
   ]);
   expect(skipped).toEqual([expect.stringMatching(/^the synonyms of docs/)]);
   expect(skipped[0]).toContain(reason);
-});
-
-test.each([
-  index('geo', 'SCHEMA g GEO'),
-  index('filter', 'FILTER @n>1 SCHEMA n NUMERIC'),
-  index('synonyms', 'SCHEMA t TEXT', ['kid', ['1']]),
-])('the index $name is unreadable at format level 6', (one) => {
-  const { indexes } = selectIndexes([index('plain', 'SCHEMA t TEXT'), one]);
-  expect(findUnreadable(indexes, 6)?.name).toBe(one.name);
-  expect(findUnreadable(indexes, 7)).toBeUndefined();
 });
 
 test('libraries conflict if they differ but share their name or the name of a function', () => {

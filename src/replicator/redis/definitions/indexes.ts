@@ -12,8 +12,6 @@ import {
 } from '#engine/search/catalog/catalog.ts';
 import { applyChange, type CatalogChange } from '#engine/search/catalog/changes.ts';
 import { SearchError } from '#engine/search/errors.ts';
-import { formatLevelOf, parseSchema } from '#engine/search/schema/parse.ts';
-import { EXTENDED_CATALOG_LEVEL } from '#storage/keyspace/index-catalog.ts';
 
 export interface SourceIndex extends Omit<StoredIndex, 'id' | 'synonyms'> {
   /** The reply of FT.SYNDUMP, or `denied`. Null if the server has no synonyms. */
@@ -99,18 +97,6 @@ function withSynonyms(catalog: Catalog, indexId: number, synonyms: Synonyms): Ca
   const stored = storedCatalog(catalog.version, { indexes, changeIds: [] });
   const [[group, words]] = synonyms;
   return changed(new Catalog(stored), { kind: 'addSynonyms', indexId, group, words });
-}
-
-/** Returns an index that members of this format level cannot read. */
-export function findUnreadable(
-  indexes: readonly StoredIndex[],
-  formatLevel: number,
-): StoredIndex | undefined {
-  return indexes.find(
-    ({ args, synonyms }) =>
-      (synonyms === undefined ? formatLevelOf(parseSchema(args)) : EXTENDED_CATALOG_LEVEL) >
-      formatLevel,
-  );
 }
 
 /** Members rebuild an index whose ID changes. 40 bits stay below the IDs that they take from the clock. */

@@ -7,7 +7,6 @@ import { createHash } from 'node:crypto';
 import { Sequence } from '#service/concurrency/concurrency.ts';
 import { pause } from '#service/retry/wait.ts';
 import { ByteWriter, fromLatin1 } from '#base/bytes.ts';
-import { quote } from '#base/printable.ts';
 import { EFFECT, EffectWriter } from '#storage/keyspace/effects/effects.ts';
 import { storedCatalog, type StoredIndex } from '#engine/search/catalog/catalog.ts';
 import type { RedisSourceConfig } from '#protocol/replicator/config.ts';
@@ -16,7 +15,6 @@ import type { ReceiverGroup } from '#replicator/redis/receiver-group.ts';
 import { StopFollowing } from '#replicator/target/stop.ts';
 import type { Target } from '#replicator/target/target.ts';
 import type { AliasNames } from './aliases.ts';
-import { findUnreadable } from './indexes.ts';
 import { readDefinitions, type SourceDefinitions } from './read.ts';
 
 export const DEFINITIONS_STREAM = 'definitions';
@@ -103,12 +101,6 @@ export class DefinitionSync {
     this.warnings = definitions.findings.filter(({ severity }) => severity === 'warning');
     const conflict = definitions.findings.find(({ severity }) => severity === 'error');
     if (conflict !== undefined) return { code: conflict.code, message: conflict.message };
-    // A member that cannot parse one definition would have no indexes at all.
-    const unreadable = findUnreadable(definitions.indexes, await this.#target.formatLevel());
-    if (unreadable !== undefined) {
-      const message = `search index ${quote(unreadable.name)} needs a newer version of Holdfast: upgrade this cluster's members`;
-      return { code: 'FormatLevel', message };
-    }
     // The offset is also the version of the catalog, which follows the clock.
     const offset = Math.max(Date.now(), ...positions.map((one) => (one?.offset ?? 0) + 1));
     await this.#write(definitions, held, offset);

@@ -130,8 +130,6 @@ export const EFFECT = {
   bloomAdd: 81,
 } as const;
 
-/** The format level of `series` and `sortedSetRemoveRange`. */
-export const COMPACT_LEVEL = 7;
 export const MAX_SERIES_COUNT = 0xffff;
 
 /** Operations that occur only in undo rows. Their numbers do not overlap with those of effects. */
@@ -162,8 +160,6 @@ type Operand = 'bytes' | 'integer' | 'uint8' | 'float64' | 'flags' | 'series';
 interface EffectProperties {
   /** The effect changes elements of the key's collection, the key as a whole, or no single key. */
   readonly scope: 'element' | 'key' | 'shard';
-  /** The format level that a member needs to apply the effect. */
-  readonly level: number;
   /** The effect may add far more memory than its own size. */
   readonly mayExpand: boolean;
   /** The operands after the key. */
@@ -171,103 +167,93 @@ interface EffectProperties {
 }
 
 const PROPERTIES: Readonly<Record<keyof typeof EFFECT, EffectProperties>> = {
-  set: { scope: 'key', level: 0, mayExpand: false, operands: ['flags', 'bytes'] },
-  delete: { scope: 'key', level: 0, mayExpand: false, operands: [] },
-  expired: { scope: 'key', level: 0, mayExpand: false, operands: [] },
-  setExpiry: { scope: 'key', level: 0, mayExpand: false, operands: ['float64'] },
-  overwrite: { scope: 'key', level: 0, mayExpand: true, operands: ['integer', 'bytes'] },
-  hashSet: { scope: 'element', level: 0, mayExpand: false, operands: ['bytes', 'bytes'] },
-  hashDelete: { scope: 'element', level: 0, mayExpand: false, operands: ['bytes'] },
-  rename: { scope: 'key', level: 0, mayExpand: false, operands: ['bytes'] },
+  set: { scope: 'key', mayExpand: false, operands: ['flags', 'bytes'] },
+  delete: { scope: 'key', mayExpand: false, operands: [] },
+  expired: { scope: 'key', mayExpand: false, operands: [] },
+  setExpiry: { scope: 'key', mayExpand: false, operands: ['float64'] },
+  overwrite: { scope: 'key', mayExpand: true, operands: ['integer', 'bytes'] },
+  hashSet: { scope: 'element', mayExpand: false, operands: ['bytes', 'bytes'] },
+  hashDelete: { scope: 'element', mayExpand: false, operands: ['bytes'] },
+  rename: { scope: 'key', mayExpand: false, operands: ['bytes'] },
   hashSetUntil: {
     scope: 'element',
-    level: 2,
     mayExpand: false,
     operands: ['bytes', 'float64', 'bytes'],
   },
-  hashExpire: { scope: 'element', level: 2, mayExpand: false, operands: ['bytes', 'float64'] },
-  copy: { scope: 'key', level: 0, mayExpand: true, operands: ['bytes'] },
-  flushAll: { scope: 'shard', level: 0, mayExpand: false, operands: [] },
-  dropSlot: { scope: 'shard', level: 0, mayExpand: false, operands: [] },
-  setAdd: { scope: 'element', level: 0, mayExpand: false, operands: ['bytes'] },
-  setRemove: { scope: 'element', level: 0, mayExpand: false, operands: ['bytes'] },
-  sortedSetAdd: { scope: 'element', level: 0, mayExpand: false, operands: ['float64', 'bytes'] },
-  sortedSetRemove: { scope: 'element', level: 0, mayExpand: false, operands: ['bytes'] },
-  listPush: { scope: 'element', level: 0, mayExpand: false, operands: ['uint8', 'bytes'] },
-  listPop: { scope: 'element', level: 0, mayExpand: false, operands: ['uint8'] },
-  listInsert: { scope: 'element', level: 0, mayExpand: false, operands: ['integer', 'bytes'] },
-  listReplace: { scope: 'element', level: 0, mayExpand: false, operands: ['integer', 'bytes'] },
+  hashExpire: { scope: 'element', mayExpand: false, operands: ['bytes', 'float64'] },
+  copy: { scope: 'key', mayExpand: true, operands: ['bytes'] },
+  flushAll: { scope: 'shard', mayExpand: false, operands: [] },
+  dropSlot: { scope: 'shard', mayExpand: false, operands: [] },
+  setAdd: { scope: 'element', mayExpand: false, operands: ['bytes'] },
+  setRemove: { scope: 'element', mayExpand: false, operands: ['bytes'] },
+  sortedSetAdd: { scope: 'element', mayExpand: false, operands: ['float64', 'bytes'] },
+  sortedSetRemove: { scope: 'element', mayExpand: false, operands: ['bytes'] },
+  listPush: { scope: 'element', mayExpand: false, operands: ['uint8', 'bytes'] },
+  listPop: { scope: 'element', mayExpand: false, operands: ['uint8'] },
+  listInsert: { scope: 'element', mayExpand: false, operands: ['integer', 'bytes'] },
+  listReplace: { scope: 'element', mayExpand: false, operands: ['integer', 'bytes'] },
   listRemoveRange: {
     scope: 'element',
-    level: 0,
     mayExpand: false,
     operands: ['integer', 'integer'],
   },
   listRemoveEqual: {
     scope: 'element',
-    level: 0,
     mayExpand: false,
     operands: ['integer', 'uint8', 'bytes'],
   },
-  streamAdd: { scope: 'element', level: 2, mayExpand: false, operands: ['bytes', 'bytes'] },
-  streamTrim: { scope: 'element', level: 2, mayExpand: false, operands: ['integer'] },
-  streamDelete: { scope: 'element', level: 2, mayExpand: false, operands: ['bytes'] },
+  streamAdd: { scope: 'element', mayExpand: false, operands: ['bytes', 'bytes'] },
+  streamTrim: { scope: 'element', mayExpand: false, operands: ['integer'] },
+  streamDelete: { scope: 'element', mayExpand: false, operands: ['bytes'] },
   streamSetIds: {
     scope: 'element',
-    level: 2,
     mayExpand: false,
     operands: ['bytes', 'float64', 'bytes'],
   },
   streamGroup: {
     scope: 'element',
-    level: 2,
     mayExpand: false,
     operands: ['bytes', 'bytes', 'float64'],
   },
-  streamGroupDelete: { scope: 'element', level: 2, mayExpand: false, operands: ['bytes'] },
-  streamConsumer: { scope: 'element', level: 2, mayExpand: false, operands: ['bytes', 'bytes'] },
+  streamGroupDelete: { scope: 'element', mayExpand: false, operands: ['bytes'] },
+  streamConsumer: { scope: 'element', mayExpand: false, operands: ['bytes', 'bytes'] },
   streamConsumerDelete: {
     scope: 'element',
-    level: 2,
     mayExpand: false,
     operands: ['bytes', 'bytes'],
   },
   streamDeliver: {
     scope: 'element',
-    level: 2,
     mayExpand: false,
     operands: ['bytes', 'bytes', 'float64', 'float64', 'integer', 'uint8'],
   },
   streamGive: {
     scope: 'element',
-    level: 2,
     mayExpand: false,
     operands: ['bytes', 'bytes', 'bytes', 'float64', 'integer'],
   },
-  streamAcknowledge: { scope: 'element', level: 2, mayExpand: false, operands: ['bytes', 'bytes'] },
+  streamAcknowledge: { scope: 'element', mayExpand: false, operands: ['bytes', 'bytes'] },
   jsonPatch: {
     scope: 'element',
-    level: 6,
     mayExpand: false,
     operands: ['bytes', 'integer', 'integer', 'bytes'],
   },
-  bloomPage: { scope: 'element', level: 7, mayExpand: false, operands: ['integer', 'bytes'] },
-  bloomAdd: { scope: 'element', level: 7, mayExpand: true, operands: ['bytes'] },
-  series: { scope: 'key', level: 7, mayExpand: true, operands: ['series'] },
+  bloomPage: { scope: 'element', mayExpand: false, operands: ['integer', 'bytes'] },
+  bloomAdd: { scope: 'element', mayExpand: true, operands: ['bytes'] },
+  series: { scope: 'key', mayExpand: true, operands: ['series'] },
   sortedSetRemoveRange: {
     scope: 'element',
-    level: 7,
     mayExpand: false,
     operands: ['float64', 'bytes', 'float64', 'bytes'],
   },
-  libraryPut: { scope: 'shard', level: 3, mayExpand: false, operands: ['bytes'] },
-  libraryDelete: { scope: 'shard', level: 3, mayExpand: false, operands: [] },
-  scriptPut: { scope: 'shard', level: 6, mayExpand: false, operands: ['bytes'] },
-  scriptDelete: { scope: 'shard', level: 6, mayExpand: false, operands: [] },
-  catalogPut: { scope: 'shard', level: 6, mayExpand: false, operands: ['bytes'] },
-  catalogDelete: { scope: 'shard', level: 6, mayExpand: false, operands: [] },
-  followingPut: { scope: 'shard', level: 6, mayExpand: false, operands: ['bytes'] },
-  followingDelete: { scope: 'shard', level: 6, mayExpand: false, operands: [] },
+  libraryPut: { scope: 'shard', mayExpand: false, operands: ['bytes'] },
+  libraryDelete: { scope: 'shard', mayExpand: false, operands: [] },
+  scriptPut: { scope: 'shard', mayExpand: false, operands: ['bytes'] },
+  scriptDelete: { scope: 'shard', mayExpand: false, operands: [] },
+  catalogPut: { scope: 'shard', mayExpand: false, operands: ['bytes'] },
+  catalogDelete: { scope: 'shard', mayExpand: false, operands: [] },
+  followingPut: { scope: 'shard', mayExpand: false, operands: ['bytes'] },
+  followingDelete: { scope: 'shard', mayExpand: false, operands: [] },
 };
 
 /** The operands after the key, by op number. */
@@ -276,19 +262,12 @@ export const OPERANDS: (readonly Operand[] | undefined)[] = [[]];
 const IS_ELEMENT_OP = new Uint8Array(256);
 const IS_SHARD_OP = new Uint8Array(256);
 const MAY_EXPAND = new Uint8Array(256);
-const LEVELS = new Uint8Array(256);
 for (const [name, op] of Object.entries(EFFECT)) {
   const properties = PROPERTIES[name as keyof typeof EFFECT];
   OPERANDS[op] = properties.operands;
   IS_ELEMENT_OP[op] = Number(properties.scope === 'element');
   IS_SHARD_OP[op] = Number(properties.scope === 'shard');
   MAY_EXPAND[op] = Number(properties.mayExpand);
-  LEVELS[op] = properties.level;
-}
-
-/** The format level that a member needs to apply the effect. The effects inside a series are not considered. */
-export function levelOfEffect(op: number): number {
-  return LEVELS[op];
 }
 
 /** True if the effect may add far more memory than its own size. Any series may contain such an effect. */
@@ -338,7 +317,7 @@ function skipSeries(reader: LebReader): void {
 /** Writes effects; one method for each op. Byte strings are given as ranges. */
 export class EffectWriter {
   readonly writer: ByteWriter;
-  /** The effects of {@link COMPACT_LEVEL} may be written. */
+  /** The effects `series` and `sortedSetRemoveRange` may be written. */
   isCompact = false;
   /** The position of the last effect's key if another effect may join it in a series. Otherwise the length is -1. */
   #keyAt = 0;
@@ -351,11 +330,11 @@ export class EffectWriter {
   }
 
   /**
-   * Ends the open series, and sets the format level of the next effects. A series changes bytes that are already
-   * written, so call this with 0 before anyone may read, cut or clear them.
+   * Ends the open series, and allows or forbids compact effects. A series changes bytes that are already written, so
+   * call this with false before anyone may read, cut or clear them.
    */
-  setLevel(formatLevel: number): void {
-    this.isCompact = formatLevel >= COMPACT_LEVEL;
+  setCompact(isCompact: boolean): void {
+    this.isCompact = isCompact;
     this.#keyLength = -1;
   }
 

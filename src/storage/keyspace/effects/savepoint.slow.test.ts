@@ -7,7 +7,6 @@ import { Driver } from '#storage/keyspace/testing/driver.ts';
 import { LARGE_TYPES, makeLarge } from '#storage/keyspace/testing/large-value.ts';
 import { RandomChanges } from '#storage/keyspace/testing/random-changes.ts';
 import { addEntry } from '#storage/keyspace/testing/stream-model.ts';
-import { FORMAT_LEVEL } from '#protocol/log/entry.ts';
 
 const KEYS = 6;
 
@@ -93,7 +92,7 @@ test.each(['hash', 'list', 'zset', 'stream'])(
     }
     keyspace.recording = true;
     keyspace.maxUndoBytes = 20 << 20;
-    keyspace.setEffectLevel(FORMAT_LEVEL);
+    keyspace.setCompactEffects(true);
     const digest = keyspace.digest();
     const savepoint = keyspace.newSavepoint();
     savepoint.set();

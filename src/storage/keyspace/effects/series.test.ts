@@ -3,15 +3,15 @@ import { fromLatin1 } from '#base/bytes.ts';
 import { Prng } from '#base/prng.ts';
 import { SEED } from '#base/testing/seeds.ts';
 import { Driver } from '#storage/keyspace/testing/driver.ts';
-import { COMPACT_LEVEL, EFFECT, MAX_SERIES_COUNT, mayExpand } from './effects.ts';
+import { EFFECT, MAX_SERIES_COUNT, mayExpand } from './effects.ts';
 import { EffectReader } from './reader.ts';
 
 /** Runs `change` as one command, checks that a replica gets the same data, and returns the logged ops. */
-function opsOf(change: (primary: Driver) => void, level = COMPACT_LEVEL): number[] {
+function opsOf(change: (primary: Driver) => void, isCompact = true): number[] {
   const [primary, replica] = [new Driver('primary'), new Driver('replica')];
-  primary.keyspace.setEffectLevel(level);
+  primary.keyspace.setCompactEffects(isCompact);
   change(primary);
-  primary.keyspace.setEffectLevel(0);
+  primary.keyspace.setCompactEffects(false);
   const effects = primary.takeEffects();
   replica.keyspace.apply(effects, 0, effects.length);
   expect(replica.keyspace.digest()).toBe(primary.keyspace.digest());
@@ -32,20 +32,23 @@ test('a series ends at another key, at an effect on a whole key, and when it is 
 });
 
 test.each([
-  [COMPACT_LEVEL, [EFFECT.sortedSetRemoveRange]],
-  [COMPACT_LEVEL - 1, [EFFECT.sortedSetRemove, EFFECT.sortedSetRemove, EFFECT.sortedSetRemove]],
-])('at format level %i, a range among equal scores is logged as %j', (level, expected) => {
-  const ops = opsOf((primary) => {
-    for (const member of 'abcdef') primary.sortedSetAdd('z', 1, member);
-    primary.set('other', '', 0);
-    primary.find('z');
-    primary.keyspace.sortedSets.removeRanks(fromLatin1('z'), 0, 1, 2, 3);
-    expect(primary.find('z')?.value).toMatchObject({
-      scores: new Map(['a', 'b', 'f'].map((member) => [member, 1])),
-    });
-  }, level);
-  expect(ops.slice(ops.indexOf(EFFECT.set) + 1)).toEqual(expected);
-});
+  [true, [EFFECT.sortedSetRemoveRange]],
+  [false, [EFFECT.sortedSetRemove, EFFECT.sortedSetRemove, EFFECT.sortedSetRemove]],
+])(
+  'with compact effects set to %s, a range among equal scores is logged as %j',
+  (isCompact, expected) => {
+    const ops = opsOf((primary) => {
+      for (const member of 'abcdef') primary.sortedSetAdd('z', 1, member);
+      primary.set('other', '', 0);
+      primary.find('z');
+      primary.keyspace.sortedSets.removeRanks(fromLatin1('z'), 0, 1, 2, 3);
+      expect(primary.find('z')?.value).toMatchObject({
+        scores: new Map(['a', 'b', 'f'].map((member) => [member, 1])),
+      });
+    }, isCompact);
+    expect(ops.slice(ops.indexOf(EFFECT.set) + 1)).toEqual(expected);
+  },
+);
 
 test(`long ranges of a large sorted set are removed exactly, also on a replica (SEED=${SEED})`, () => {
   const random = new Prng(SEED);

@@ -4,7 +4,6 @@ import { invariant } from '#base/invariant.ts';
 import type { Prng } from '#base/prng.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { prefixOf, tableOf } from '#storage/keyspace/databases.ts';
-import { COMPACT_LEVEL } from '#storage/keyspace/effects/effects.ts';
 import type { Driver } from './driver.ts';
 import { copyOf, type Model, type ModelHash, type ModelKey } from './model.ts';
 import { addEntry, changeStream, emptyStream } from './stream-model.ts';
@@ -60,17 +59,17 @@ export class RandomChanges {
     else this.#changeCompactly(key, held);
   }
 
-  /** Changes several elements as one command does at format level 7. */
+  /** Changes several elements as one command does. */
   #changeCompactly(key: string, { value }: ModelKey): void {
     const { keyspace } = this.#driver;
-    keyspace.setEffectLevel(COMPACT_LEVEL);
+    keyspace.setCompactEffects(true);
     if (value.type === 'zset') this.#removeRanks(key, value.scores);
     for (let left = 1 + this.#random.below(4); left > 0; left--) {
       this.#lookUp(key);
       const held = this.model.get(key);
       if (held !== undefined) this.#changeValue(key, held);
     }
-    keyspace.setEffectLevel(0);
+    keyspace.setCompactEffects(false);
   }
 
   #removeRanks(key: string, scores: Map<string, number>): void {

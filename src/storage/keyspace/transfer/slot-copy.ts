@@ -18,16 +18,11 @@ import { isLibraryOp } from '#storage/keyspace/libraries.ts';
 import { type ByteWriter, equalBytes, fromLatin1, latin1 } from '#base/bytes.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { tableOf } from '#storage/keyspace/databases.ts';
-import {
-  COMPACT_LEVEL,
-  EFFECT,
-  EffectWriter,
-  levelOfEffect,
-} from '#storage/keyspace/effects/effects.ts';
+import { EFFECT, EffectWriter } from '#storage/keyspace/effects/effects.ts';
 import type { ElementRecorder } from '#storage/keyspace/effects/element-recorder.ts';
 import { EffectReader } from '#storage/keyspace/effects/reader.ts';
 import { SLOT_SPAN } from '#storage/keyspace/slot-index.ts';
-import { levelOfType, type ValueType } from '#storage/keyspace/record.ts';
+import { type ValueType } from '#storage/keyspace/record.ts';
 import type { Store } from '#storage/keyspace/store.ts';
 import { LoadWaiter } from '#storage/keyspace/tier/read-ahead.ts';
 import type { Tier } from '#storage/keyspace/tier/tier.ts';
@@ -35,8 +30,6 @@ import { DECLARATIONS } from '#storage/keyspace/types/declarations.ts';
 import type { PartCopy } from './part-copy.ts';
 import type { RecordReader } from './record-reader.ts';
 
-/** The format level that introduced slot migration, which every receiver therefore reads. */
-const MIGRATION_LEVEL = 4;
 /** Number of records that one table scan call visits. */
 const FOUND_AT_ONCE = 64;
 /** After this many restarts, a value is assumed to change too fast to be copied. */
@@ -56,8 +49,6 @@ type SlotCopyStore = Pick<Store, 'index' | 'locateUnchecked' | 'reader' | 'table
 export class SlotCopy {
   /** Number of keys that were copied. */
   keys = 0;
-  /** The format level that the receiver needs for the output so far; 0 if every receiver can read it. */
-  formatLevel = 0;
   readonly #store: SlotCopyStore;
   readonly #first: number;
   readonly #last: number;
@@ -127,7 +118,7 @@ export class SlotCopy {
       else if (!this.#isMissing(bytes, keyStart, keyEnd)) this.#forwardWhole();
       else this.#forwardToMissing();
     }
-    this.#recorder.setLevel(0);
+    this.#recorder.setCompact(false);
     // A script may have renamed a key into the range from a slot that is not copied.
     while (this.#isDone && this.#missing.size > 0) this.#copyMissing(Infinity);
   }
@@ -202,7 +193,6 @@ export class SlotCopy {
   /** Returns the recorder of the value's type, set to the value's key. */
   #beginElements({ type, key, encoding, expiresAtMs }: RecordReader): ElementRecorder {
     const elements = (this.#elements[type] ??= DECLARATIONS[type].createRecorder(this.#recorder));
-    this.#needs(levelOfType(type));
     elements.keepsConsumerTimes = true;
     elements.begin(key, encoding, expiresAtMs);
     return elements;
@@ -281,14 +271,9 @@ export class SlotCopy {
   }
 
   #forwardWhole(): void {
-    const { op, bytes, start, end } = this.#effects;
-    this.#needs(levelOfEffect(op));
-    this.#recorder.setLevel(0);
+    const { bytes, start, end } = this.#effects;
+    this.#recorder.setCompact(false);
     this.#out.raw(bytes, start, end);
-  }
-
-  #needs(level: number): void {
-    if (level > MIGRATION_LEVEL) this.formatLevel = Math.max(this.formatLevel, level);
   }
 
   /** Handles an effect on a missing key. */
@@ -302,10 +287,9 @@ export class SlotCopy {
       return;
     }
     if (op === EFFECT.setExpiry || !this.#isBegun(bytes, keyStart, keyEnd)) return;
-    this.#needs(levelOfEffect(op));
     if (op === EFFECT.series) {
       // The forwarded part of the series is a series too.
-      this.#recorder.setLevel(COMPACT_LEVEL);
+      this.#recorder.setCompact(true);
       effects.enterSeries();
     } else if (
       op === EFFECT.delete ||
