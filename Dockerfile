@@ -42,7 +42,7 @@ WORKDIR /holdfast
 COPY --from=packages /holdfast/node_modules ./node_modules
 COPY package.json LICENSE ./
 COPY --from=programs /holdfast/dist ./dist
-# Pod specs and the Helm chart start the programs by these paths.
+# After a rollback, the operator of 0.3.0 starts the programs of this image by these paths.
 RUN mkdir -p src/backup/archiver src/gateway src/node src/operator src/replicator .compile-cache \
     && ln -s ../../../dist/backup/archiver/main.js src/backup/archiver/main.ts \
     && ln -s ../../dist/backup/main.js src/backup/main.ts \
@@ -55,8 +55,8 @@ USER 1000:1000
 # The build fails unless the image's Node can load the native I/O module.
 RUN node -e "process.dlopen({ exports: {} }, '/holdfast/dist/node/io/native/io.node', os.constants.dlopen.RTLD_NOW)"
 # Fills the compile cache, which halves the startup time. At run time the cache is read-only and used only by this user.
-RUN node src/node/main.ts --help >/dev/null && node src/operator/main.ts --version
+RUN node dist/node/main.js --help >/dev/null && node dist/operator/main.js --version
 # The kernel drops a signal for which PID 1 has no handler, so a program that is still starting would miss SIGTERM. tini
 # forwards signals and returns node's exit status. `-s` avoids its warning in a pod that shares its process namespace.
 ENTRYPOINT ["tini", "-s", "--", "node"]
-CMD ["/holdfast/src/operator/main.ts"]
+CMD ["/holdfast/dist/operator/main.js"]

@@ -8,9 +8,9 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { ADMIN_PORT } from '#api/names.ts';
-import { NEWEST_ENGINE_VERSION } from '#base/engine-version.ts';
 import type { PemIdentity } from '#control/resources/secrets.ts';
 import type { Member } from '#control/topology/members.ts';
+import { UNFORMED } from '#protocol/admin/testing/status.ts';
 import type { BootstrapRecord, MemberStatus, PeerHint, Settings } from '#protocol/admin/wire.ts';
 
 /** The same as in a real member. */
@@ -117,13 +117,12 @@ export class StandIn {
     const isPrimary = formed && primary === name;
     const followers = (isPrimary ? voters : []).filter((one) => one !== this);
     return {
+      ...UNFORMED,
       member: name,
       memberId: this.memberId,
       clusterId: record?.clusterId ?? '',
       shard,
       kind,
-      version: '0.1.0',
-      newestEngineVersion: NEWEST_ENGINE_VERSION,
       formed,
       record,
       disk: { everFormed: formed, healthy: true, freeBytes: 1e9, totalBytes: 2e9 },

@@ -374,10 +374,10 @@ export function peerDnsNames(
 
 /** Paths inside the container. */
 export const PATHS = {
-  entry: '/holdfast/src/node/main.ts',
-  backupJobEntry: '/holdfast/src/backup/main.ts',
-  archiverEntry: '/holdfast/src/backup/archiver/main.ts',
-  replicatorEntry: '/holdfast/src/replicator/main.ts',
+  entry: '/holdfast/dist/node/main.js',
+  backupJobEntry: '/holdfast/dist/backup/main.js',
+  archiverEntry: '/holdfast/dist/backup/archiver/main.js',
+  replicatorEntry: '/holdfast/dist/replicator/main.js',
   data: '/data',
   tier: '/tier',
   clientTls: '/tls/client',

@@ -1,7 +1,7 @@
 /** Runs the local control plane for `holdfast local` and `holdfast restore`, and prints what it does. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Snapshot } from '#api/kinds.ts';
-import { nextTask, isVerificationDue } from '#control/snapshot/task.ts';
+import { nextTask } from '#control/snapshot/task.ts';
 import { errorMessage } from '#kube/errors.ts';
 import type { LocalCluster } from '#local/cluster.ts';
 import type { PlaneEvent } from '#local/control-plane/context.ts';
@@ -19,7 +19,6 @@ import {
   seconds,
   untilInterrupted,
 } from './terminal.ts';
-import { isKeyUnknown } from '#control/snapshot/encryption-key.ts';
 
 export interface LocalRun
   extends Pick<ControlPlaneOptions, 'directory' | 'basePort' | 'clusterOptions'> {
@@ -133,8 +132,7 @@ async function untilMatching(cluster: LocalCluster): Promise<void> {
 /** Returns null while the Snapshot has work left, and then the reason why it has failed, or ''. */
 function snapshotProblem(plane: LocalControlPlane, snapshot: Snapshot): string | null {
   const { spec, status } = snapshot;
-  // The search for an unknown key is repeated for as long as it fails.
-  if (nextTask(snapshot) === null || (isKeyUnknown(snapshot) && !isVerificationDue(snapshot))) {
+  if (nextTask(snapshot) === null) {
     return status?.conditions.find(({ reason }) => FAILURES.has(reason))?.message ?? '';
   }
   const original = plane.store.find('Snapshot', spec.copyOf);

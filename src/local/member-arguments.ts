@@ -111,8 +111,7 @@ export function memberCommand(
     adminPort: member.ports.admin,
     advertiseHost: LOOPBACK,
     ...QUICK_SHUTDOWN,
-    // The program of an earlier release lacks this option.
-    ...(program === NODE_MAIN ? ioPathOverride() : {}),
+    ...ioPathOverride(),
     peerTlsDir: paths.peerTls,
     ...(asPod.encryptionKeyFile === undefined ? {} : { encryptionKeyFile: files.encryptionKey }),
     ...(asPod.clientTlsDir === undefined ? {} : { clientTlsDir: paths.clientTls }),

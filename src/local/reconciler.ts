@@ -26,7 +26,7 @@ import { commonInitialSnapshot, type FormationStep } from '#control/topology/for
 import { viewShards } from '#control/topology/initial-slots.ts';
 import type { Member } from '#control/topology/members.ts';
 import { hasAllSlots } from '#control/topology/resharding.ts';
-import { hasTokenUser, lacksSettings, settingsFor } from '#control/topology/settings.ts';
+import { hasTokenUser, settingsFor } from '#control/topology/settings.ts';
 import {
   isReshaping,
   primaryOf,
@@ -388,7 +388,7 @@ export class Reconciler {
     this.appliesNow = false;
     const { settings, changed } = settingsFor(
       definition.acl,
-      withLogRetention(effectiveParameters(waits ? kept : parameters), definition.spec, shards),
+      withLogRetention(effectiveParameters(waits ? kept : parameters), definition.spec),
       state.now.settings,
       shards,
       hasTokenUser(definition.users) ? tokenTrust() : null,
@@ -478,7 +478,7 @@ function uploadedSnapshots(
 function servesMeanwhile(shard: ShardView, settings: Settings): boolean {
   const { primary, leaving } = shard;
   if (primary === undefined || primary.status.slots.length === 0) return true;
-  return !lacksSettings(primary.status, settings) && (leaving || isReshaping(shard));
+  return primary.status.settingsRevision >= settings.revision && (leaving || isReshaping(shard));
 }
 
 /**

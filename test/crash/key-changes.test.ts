@@ -45,7 +45,7 @@ async function start(isTiered: boolean) {
   const names = cluster.members().map(({ name }) => name);
   const needed = async (): Promise<string[]> => {
     const statuses = await Promise.all(names.map((name) => cluster.statusOf(name)));
-    return [...new Set(statuses.flatMap(({ neededKeys = [] }) => neededKeys))];
+    return [...new Set(statuses.flatMap(({ neededKeys }) => neededKeys))];
   };
   const crashAndStartWith = async (...lines: string[]): Promise<void> => {
     const resumes = await Promise.all(names.map((name) => cluster.halt(name)));

@@ -1,7 +1,6 @@
 /** Holds the administrator's manifests: creates the cluster, applies it again, and reverts all mistakes. */
 import { ApiError } from '#kube/errors.ts';
 import { fieldAt, type KubeObject, listAt, stringAt } from '#kube/object.ts';
-import { OLD_IMAGE } from './database/member.ts';
 import { FOLLOWED } from './database/shard.ts';
 import { MAX_SHARDS } from './growth.ts';
 import { CLASSES, conditionOf } from './kubernetes/pods.ts';
@@ -38,7 +37,7 @@ export class Administrator {
         ...(chance(0.3) && { storageClassName: pick(CLASSES) }),
         ...(chance(0.4) && { encryption: { secretName: KEY_SECRET } }),
       },
-      ...(chance(0.1) && { image: OLD_IMAGE }),
+      ...(chance(0.1) && { image: 'holdfast:pinned' }),
       ...(chance(0.1) && { pointInTimeRecovery: { retentionDays: 1 } }),
       ...(this.seed === MANIFEST && { restoreFrom: { backups: BACKUPS, manifest: MANIFEST } }),
       ...(this.seed === FOLLOWED && { follow: { archive: { clusterName: 'source' } } }),

@@ -39,7 +39,7 @@ spec:
         args:
         - --max-old-space-size={{ include "holdfast.heapMib" . }}
         - --max-semi-space-size=4
-        - /holdfast/src/operator/main.ts
+        - /holdfast/dist/operator/main.js
         - --image={{ include "holdfast.image" . }}
         - --watch-namespaces={{ join "," .Values.watchNamespaces }}
         - --leader-election-namespace=$(POD_NAMESPACE)

@@ -36,10 +36,6 @@ export const ARCHIVE_HEALTHY = {
       'The claim in `spec.backups` does not exist or is not `ReadWriteMany`. The archiver would keep backup jobs from mounting any other claim.',
       'Use a bucket or a `ReadWriteMany` claim.',
     ],
-    MembersOutdated: [
-      'A member has a version without point-in-time recovery.',
-      'Upgrade the members. See [Upgrade](../how-to/upgrade.md).',
-    ],
     Suspended: 'The cluster is suspended. Archiving continues when the cluster resumes.',
   },
 } as const;

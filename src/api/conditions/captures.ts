@@ -15,8 +15,8 @@ export const CAPTURES_HEALTHY = {
       'Wait. A stream starts when every shard has a primary with the definition.',
     ],
     CaptureUnsupported: [
-      'A shard has a member of a version without change capture, or still runs with `durability: async`.',
-      'Apply the pending restart or upgrade with `holdfast apply-now`, or set a newer `image`.',
+      'A shard has a member that still runs with `durability: async`.',
+      'Apply the pending restart with `holdfast apply-now`, or set a newer `image`.',
     ],
     CaptureNameTaken: [
       'An ordinary key has a name that the capture needs, so the capture does not run.',

@@ -64,6 +64,10 @@ const FOREIGN_VOLUME = [
   'The volumes contain the data of a deleted or different cluster.',
   'Set `storage.adoptClusterId` to the ID in the message to use that data, or delete the claims to start empty. If the message reports that one shard has no data, keep the claims and follow the message.',
 ] as const;
+const VERSION_UNSUPPORTED = [
+  'A member runs a version before 0.3.0. The members keep running, but the operator changes nothing, so it does not repair the cluster, renew its certificates or move the primary Service.',
+  '[Upgrade to 0.3.0 first](../how-to/upgrade.md#clusters-before-030).',
+] as const;
 const NOT_ACCEPTED = [
   'The spec has a rejected field. A new cluster is not created, and a running one keeps the previous value.',
   'Fix the error in the `Accepted` condition.',
@@ -91,10 +95,7 @@ export const CLUSTER_CONDITIONS = {
         '`engineVersion` was lowered.',
         'Set it back to the version in the message, or higher.',
       ],
-      ImageTooOld: [
-        '`engineVersion` was raised to a version that the image of the members does not support, or that no member of this image has confirmed yet. Or the image lacks data tiering.',
-        'Upgrade the members with `holdfast apply-now` or a newer `image`. The version then applies automatically.',
-      ],
+      VersionUnsupported: VERSION_UNSUPPORTED,
       ShrinkRefused: [
         '`storage.size` is smaller than the size that the existing claims request, or the capacity of data tiering was lowered.',
         'Set it to at least the size in the message.',
@@ -359,6 +360,7 @@ export const CLUSTER_CONDITIONS = {
       'The operator cannot make progress until you intervene. After a suspension or an adoption, a majority has five minutes to start.',
     reasons: {
       Invalid: INVALID,
+      VersionUnsupported: VERSION_UNSUPPORTED,
       NotAccepted: NOT_ACCEPTED,
       NameTaken: [
         'An object that the cluster needs already exists and has another owner.',

@@ -26,10 +26,6 @@ export const EXTERNAL_READY = {
       'The certificate in `tls.secretName` lacks an external name, so that name is not advertised.',
       'Add the names in the message to the certificate. With `external.hostTemplate`, one wildcard can cover all members.',
     ],
-    MembersOutdated: [
-      'A member runs a version without external access.',
-      'Upgrade the members. See [Upgrade](../how-to/upgrade.md).',
-    ],
     PortUnavailable: [
       'A member cannot listen on its external port.',
       'Stop the sidecar that uses the port in the message. The member retries automatically.',

@@ -33,10 +33,6 @@ export const FOLLOWING = {
       '`spec.follow` was removed, or its archive has no location. The cluster stays read-only.',
       'Correct `spec.follow`, or promote the cluster with `--force`.',
     ],
-    MembersOutdated: [
-      'A member has a version that cannot follow another database.',
-      'Upgrade the members. See [Upgrade](../how-to/upgrade.md).',
-    ],
     Suspended: 'The cluster is suspended. Following continues when the cluster resumes.',
     Demoting: 'The cluster is becoming read-only for a switchover to its standby.',
     Demoted: 'The cluster is read-only and waits for the promotion of its standby.',

@@ -11,8 +11,7 @@ export const RESTARTABLE = {
     ],
     KeyMissing: [
       'The files of a member need a key that the Secret of `storage.encryption` lacks.',
-      'Delete no pod, and put the key back if you have it. Otherwise a running member rewrites its files with the new key. ' +
-        'If the condition stays, as with members of 0.2.0, [rebuild](../how-to/maintenance.md#request-an-operation) the members one at a time.',
+      'Delete no pod, and put the key back if you have it. Otherwise a running member rewrites its files with the new key.',
     ],
   },
 } as const;

@@ -22,7 +22,7 @@ export const SCALING_LIMITED = {
 export const SCALING_REFUSALS = {
   ShardsWait: [
     '`numShards` was changed, but resharding cannot start yet.',
-    'Wait for the operation in the message. If a member is too old, upgrade the cluster to the newest image.',
+    'Wait for the operation in the message.',
   ],
   AutoscalingRemoved: [
     '`autoscaling` was removed while `numShards` is below the current number. The shards stay.',

@@ -31,9 +31,5 @@ export const TOKEN_LOGIN_READY = {
       'The members have keys, but the operator has no token to test them with. Logins may work.',
       'Install the operator with the chart of its version, which mounts the token.',
     ],
-    MembersOutdated: [
-      'A shard has a member of a version without token login.',
-      'Upgrade the members. See [Upgrade](../how-to/upgrade.md).',
-    ],
   },
 } as const;

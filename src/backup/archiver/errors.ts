@@ -5,7 +5,6 @@ export type ArchiverErrorCode =
   /** No member of a shard serves the next entries. */
   | 'FeedUnavailable'
   /** The members run a version without the change feed. */
-  | 'UpgradeRequired'
   /** A snapshot is not part of the archived history of its shard. */
   | 'BaseNotInChain';
 
@@ -48,5 +47,5 @@ export function feedError({
 }): Error {
   const reason = END_REASONS[kind];
   if (reason !== undefined) return new ChainEnd(reason, message);
-  return new ArchiverError(kind === 'too-old' ? 'UpgradeRequired' : 'FeedUnavailable', message);
+  return new ArchiverError('FeedUnavailable', message);
 }

@@ -50,7 +50,7 @@ export class ShardMembers {
 
   /** Returns an index at which the shard is retired; Infinity if it is not retired. */
   async retiredIndex(): Promise<number> {
-    const retired = (await this.#statuses()).filter((status) => status.retired === true);
+    const retired = (await this.#statuses()).filter((status) => status.retired);
     return Math.min(...retired.map(({ commitIndex }) => commitIndex));
   }
 

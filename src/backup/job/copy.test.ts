@@ -98,24 +98,3 @@ test('a backup that contains settings is still intact, and its copy and export c
   const parts = report?.type === 'backup' ? report.manifest.parts : [];
   expect(parts.map(({ object }) => hasSettings('there', object))).toEqual([false, false]);
 });
-
-test('a key check reports the keys that read the manifest, or that the key is missing', async () => {
-  const encryptionKeyFile = join(root, 'checked-keys');
-  const check = {
-    store: task.store,
-    encryptionKeyFile,
-    task: 'verify',
-    manifest: COPY,
-    isKeyCheck: true,
-  } as const;
-  writeFileSync(encryptionKeyFile, `a ${'12'.repeat(32)}\n`);
-  await lastReport({ ...task, encryptionKeyFile });
-  expect(await lastReport(check)).toEqual({
-    type: 'checked',
-    keys: [expect.stringMatching(/^a:/)],
-  });
-  for (const id of ['a', 'b']) {
-    writeFileSync(encryptionKeyFile, `${id} ${'34'.repeat(32)}\n`);
-    expect(await lastReport(check)).toMatchObject({ type: 'failed', code: 'KeyMissing' });
-  }
-});

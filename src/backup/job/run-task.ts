@@ -5,7 +5,7 @@ import { readHistory } from '#backup/history/history.ts';
 import { planReplay, planReport } from '#backup/replay/plan.ts';
 import { replay } from '#backup/replay/replay.ts';
 import { openStore } from '#backup/store/open.ts';
-import { type Store, StoreKeyError } from '#backup/store/store.ts';
+import { type Store } from '#backup/store/store.ts';
 import { SnapshotReader } from '#storage/snapshot/reader.ts';
 import { Activity } from './activity.ts';
 import { backUp } from './backup.ts';
@@ -14,7 +14,6 @@ import { exportRdb } from './export.ts';
 import { Progress, type Reporter } from './progress.ts';
 import { checkRestore, restore } from './restore.ts';
 import { listBackups, readManifest, readPart, removeBackup } from './stored-backups.ts';
-import { readKeys } from '#backup/store/keys.ts';
 
 /** Returns false if the task failed. Never rejects: a failure is emitted as a report. */
 export async function run(task: Task, emit: Reporter): Promise<boolean> {
@@ -58,7 +57,7 @@ async function execute(task: Task, store: Store, activity: Activity): Promise<vo
     case 'restore':
       return await restore(task, store, emit);
     case 'verify':
-      return await (task.isKeyCheck === true ? checkKey : verify)(store, task, emit);
+      return await verify(store, task, emit);
     case 'remove':
       await removeBackup(store, task.manifest);
       return emit({ type: 'removed' });
@@ -81,16 +80,6 @@ async function withStore(access: Access, use: (store: Store) => Promise<void>): 
 }
 
 /** Verifies a backup by reading all of it, as a restore does. */
-async function checkKey(store: Store, task: VerifyTask, emit: Reporter): Promise<void> {
-  const { fingerprints: keys } = await readKeys(task.encryptionKeyFile);
-  await readManifest(store, task.manifest).catch((error: unknown) => {
-    throw error instanceof StoreKeyError
-      ? Object.assign(new Error(error.message), { code: 'KeyMissing' })
-      : error;
-  });
-  emit({ type: 'checked', keys });
-}
-
 async function verify(store: Store, task: VerifyTask, emit: Reporter): Promise<void> {
   const { parts } = await readManifest(store, task.manifest);
   const progress = new Progress(emit);

@@ -206,10 +206,8 @@ export class ShardSource {
       this.#runningBytes.clear();
       return index;
     } catch (error) {
-      if (!(error instanceof NodeClientError)) throw error;
-      if (error.status !== 404) return null;
-      const what = `${status.member} runs version ${status.version}, which does not support backups`;
-      throw new BackupJobError('WrongMember', what);
+      if (error instanceof NodeClientError) return null;
+      throw error;
     }
   }
 

@@ -85,7 +85,7 @@ export class PartBuilder {
   async #loadBase(): Promise<void> {
     const { part, name } = this.#log;
     if (part === null) return;
-    // Version d464de7 could store a key twice. The loader keeps both values, as it does in a member.
+    // Version 0.1.0 could store a key twice. The loader keeps both values, as it does in a member.
     this.#memory.keyspace.conflicts.listener = () => undefined;
     await readPart(
       this.#plan.archive.store,

@@ -17,7 +17,7 @@ export interface ChainId {
 /** The facts that are fixed when a chain begins. */
 export interface ChainStart extends ChainId {
   readonly clusterId: string;
-  /** Absent in the chains that release a8f46a7 began. */
+  /** Absent in the chains that version 0.1.0 began. */
   readonly namespace?: string;
   /** Distinguishes shards that had the same name at different times. It derives from the bootstrap record. */
   readonly incarnation: string;
@@ -57,7 +57,7 @@ export interface RangeHeader {
   readonly isClosing: boolean;
   /**
    * The next range is due within this time. It is 0 if the archiver stopped after it had stored all committed entries.
-   * Absent in the ranges of release a8f46a7.
+   * Absent in the ranges of version 0.1.0.
    */
   readonly nextRangeMs?: number;
   /** Absent until the chain has an entry that changes the shard's following state. */

@@ -85,10 +85,7 @@ function kubectlFlags({ namespace }: Kube, { context, kubeconfig }: ParsedFlags)
   ];
 }
 
-/**
- * Prefers a ready primary, because a replica cannot redirect a write without keys, such as FLUSHALL. An older primary
- * with a full disk is not ready, but still lets clients delete keys.
- */
+/** Prefers a ready primary, because a replica cannot redirect a write without keys, such as FLUSHALL. */
 async function servingPod(kube: Kube, cluster: string): Promise<string> {
   const hidden: string[] = [];
   const pods = await listMemberPods(kube, kube.namespace, cluster, hidden);

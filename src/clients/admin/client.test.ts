@@ -194,16 +194,12 @@ test('a response of an unexpected shape is MalformedReply', async () => {
   }
 });
 
-test.each([
-  { refused: '/v1/log', code: 'MemberTooOld' },
-  { refused: '/v1/', code: 'WrongIdentity' },
-])('reading the log fails with $code if the member refuses $refused', async ({ refused, code }) => {
-  const port = await serve((request, response) => {
-    const isRefused = request.url?.startsWith(refused);
-    response.statusCode = isRefused ? 403 : 200;
-    response.end(isRefused ? '{"error":"WrongIdentity"}' : '{"memberId":"a","formed":true}');
+test("reading the log fails with the member's error code", async () => {
+  const port = await serve((_request, response) => {
+    response.statusCode = 403;
+    response.end('{"error":"WrongIdentity"}');
   });
-  await expect(client(port).readLog(0, 1)).rejects.toMatchObject({ code });
+  await expect(client(port).readLog(0, 1)).rejects.toMatchObject({ code: 'WrongIdentity' });
 });
 
 test('a connection is reused after a short list of peers, and closed after a long one', async () => {

@@ -6,6 +6,7 @@
  */
 import { Agent, type RequestOptions, request } from 'node:https';
 import { createSecureContext, type PeerCertificate, type SecureContext } from 'node:tls';
+import { BASELINE_VERSION, compareVersions } from '#protocol/admin/versions.ts';
 import { decodePage, type Page } from '#storage/feed/page.ts';
 import type {
   DemoteRequest,
@@ -109,10 +110,20 @@ export class NodeClient {
   /** Returns the member's status. A member responds even before its shard is formed. */
   async status(): Promise<MemberStatus> {
     const reply = await this.#call('GET', '/v1/status');
-    if (typeof reply['memberId'] !== 'string' || typeof reply['formed'] !== 'boolean') {
-      throw new NodeClientError('MalformedReply', 'the status response lacks memberId or formed');
+    const hasNames = typeof reply['memberId'] === 'string' && typeof reply['version'] === 'string';
+    if (!hasNames || typeof reply['formed'] !== 'boolean') {
+      const message = 'the status response lacks memberId, version or formed';
+      throw new NodeClientError('MalformedReply', message);
     }
-    return reply as unknown as MemberStatus;
+    const status = reply as unknown as MemberStatus;
+    const { member, version, formed, damage } = status;
+    if (compareVersions(version, BASELINE_VERSION) < 0) {
+      const message = `${member} runs version ${version}; upgrade to ${BASELINE_VERSION} first`;
+      throw new NodeClientError('MemberTooOld', message, {
+        details: { hasData: formed && !damage },
+      });
+    }
+    return status;
   }
 
   /**
@@ -166,8 +177,7 @@ export class NodeClient {
 
   /**
    * Sets the slots that a shard must migrate to other shards, one slice at a time. Only the primary accepts this, as
-   * with {@link putSettings}. The goal is not persisted, so send it in every reconcile. `OlderMembers` means that some
-   * members of the shard do not support slot migration.
+   * with {@link putSettings}. The goal is not persisted, so send it in every reconcile.
    */
   async putMigrations(goal: MigrationRequest): Promise<void> {
     await this.#call('PUT', '/v1/moves', goal);
@@ -255,19 +265,13 @@ export class NodeClient {
 
   /**
    * Reads the committed entries that follow index `after`: at least one if there is one, then as many as fit
-   * `maxBytes`. With 0 bytes, the page has only its head. A member without the change feed fails with `MemberTooOld`.
+   * `maxBytes`. With 0 bytes, the page has only its head.
    */
   async readLog(after: number | 'last', maxBytes: number): Promise<Page> {
     const path = `/v1/log?after=${after}&bytes=${maxBytes}`;
     const deadlineMs = this.#deadlineMs * (maxBytes === 0 ? 1 : LOG_PAGE_DEADLINES);
     const answer = await this.#exchange('GET', path, null, deadlineMs, MAX_LOG_RESPONSE_BYTES);
     const { status } = answer;
-    if (status === 403 || status === 404) {
-      // A backup job gets 403 for an unknown path. The status request fails too if the certificate is at fault.
-      const { member, version } = await this.status();
-      const message = `member ${member} runs version ${version}, which has no change feed; upgrade it`;
-      throw new NodeClientError('MemberTooOld', message, { status });
-    }
     if (status !== 200) parseAnswer(answer, `GET ${path}`);
     try {
       return decodePage(answer.bytes);

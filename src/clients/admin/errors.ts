@@ -1,14 +1,17 @@
 /** Errors of admin API requests. Error codes that the member returns are passed on unchanged. */
 
 /**
- * Codes for transport failures. Any other code comes from the member (`NotPrimary`, `Stale`, …).
+ * Codes that the client assigns. Any other code comes from the member (`NotPrimary`, `Stale`, …).
  *
  * - `Unreachable`: the connection failed or broke. A mutating request may have taken effect.
  * - `DeadlineExceeded`: no complete response in time. A mutating request may have taken effect.
  * - `NotTheMember`: the server did not prove that it is a member of the cluster. Nothing was sent.
  * - `MalformedReply`: the response is not the JSON that this version expects.
+ * - `MemberTooOld`: the status has a version below the baseline. `details.hasData` is true if the member has opened the
+ *   data of a shard.
  */
-export type LinkErrorCode = 'Unreachable' | 'DeadlineExceeded' | 'NotTheMember' | 'MalformedReply';
+export type LinkErrorCode =
+  'Unreachable' | 'DeadlineExceeded' | 'NotTheMember' | 'MalformedReply' | 'MemberTooOld';
 
 export class NodeClientError extends Error {
   override readonly name = 'NodeClientError';

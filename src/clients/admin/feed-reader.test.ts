@@ -149,5 +149,5 @@ test('members that are too old or belong to another shard are skipped', async ()
   log.shard = '0002';
   expect(await read(ORIGIN)).toBe(3);
   primary.fault = 'MemberTooOld';
-  expect(await read(ORIGIN)).toBe('too-old');
+  expect(await read(ORIGIN)).toBe('unreachable');
 });

@@ -10,7 +10,6 @@ import { FeedError } from '#storage/feed/errors.ts';
 import { FrameCursor } from '#storage/feed/frames.ts';
 import { MAX_PAGE_BYTES, type Page, type PageHead } from '#storage/feed/page.ts';
 import { type Position, samePosition } from '#storage/feed/position.ts';
-import { NodeClientError } from './errors.ts';
 import { type FeedMember, FeedSources } from './feed-sources.ts';
 
 export interface FeedReaderOptions {
@@ -41,8 +40,8 @@ export interface FeedLocation {
 }
 
 export interface FeedFailure {
-  /** A retry can succeed after the first three. After the others, the feed cannot continue from the position. */
-  readonly kind: 'behind' | 'unreachable' | 'too-old' | 'compacted' | 'diverged' | 'new-generation';
+  /** A retry can succeed after the first two. After the others, the feed cannot continue from the position. */
+  readonly kind: 'behind' | 'unreachable' | 'compacted' | 'diverged' | 'new-generation';
   readonly message: string;
 }
 
@@ -169,10 +168,6 @@ export class FeedReader {
   }
 
   #unavailable(errors: readonly Error[]): FeedFailure {
-    const tooOld = errors.find(
-      (error) => error instanceof NodeClientError && error.code === 'MemberTooOld',
-    );
-    if (tooOld !== undefined) return this.#failure('too-old', tooOld.message);
     const reasons = [
       'no reachable member can serve the log',
       ...errors.map(({ message }) => message),

@@ -5,12 +5,8 @@ const primary = (bytes: number[], memoryBytes: number) => ({
   slotSizes: () => Promise.resolve({ bytes, memoryBytes }),
 });
 
-test('memory that a member of 0.2.0 assigns to no slot is divided among its own slots', async () => {
-  const survey = await surveySlots([primary([100, 300, 0], 1200), primary([0, 0, 500], 520)], 1);
-  expect([...(survey?.bytes ?? [])]).toEqual([300, 900, 500]);
-});
-
-test('the memory of a shard without keys belongs to no slot', async () => {
-  const survey = await surveySlots([primary([0, 0], 1000), primary([0, 500], 500)], 1);
-  expect([...(survey?.bytes ?? [])]).toEqual([0, 500]);
+test('the sizes of all shards are combined, and compared with their memory usage', async () => {
+  const survey = await surveySlots([primary([100, 300, 0], 500), primary([0, 0, 500], 500)], 1);
+  expect([...(survey?.bytes.subarray(0, 4) ?? [])]).toEqual([100, 300, 500, 0]);
+  expect(survey).toMatchObject({ memoryBytes: 1000, errorPercentage: 10 });
 });

@@ -10,7 +10,6 @@ const FAULTS = [
   'CaptureFull',
   'CaptureGap',
   'CaptureNameTaken',
-  'CaptureUnsupported',
   'CaptureStarting',
   'CaptureAwaitsPromotion',
 ] as const;
@@ -49,18 +48,12 @@ function faultsOf(capture: CaptureDefinition, shards: readonly Shard[]): Fault[]
   const started = new Set<number>();
   const faults = shards.flatMap(({ name: shard, primary }): Fault[] => {
     const waiting: Fault = ['CaptureStarting', `capture ${name} waits for shard ${shard}`];
-    const unsupported: Fault = [
-      'CaptureUnsupported',
-      `shard ${shard} cannot capture changes until its members are upgraded`,
-    ];
     if (primary === undefined) return [waiting];
     const { captures } = primary.status;
-    if (captures === undefined) return [unsupported];
     const report = captures.find(({ definition }) => definition.name === name);
     if (report === undefined || filterOf(report.definition) !== filterOf(capture)) return [waiting];
     const { state, collidingKey, streams } = report;
-    if (state === 'replica') return [waiting];
-    if (state === 'olderMembers') return [unsupported];
+    if (state === 'replica' || state === 'olderMembers') return [waiting];
     if (state === 'following')
       return [['CaptureAwaitsPromotion', 'the captures start when the cluster is promoted']];
     if (state === 'nameCollision')

@@ -45,14 +45,6 @@ test.for([
   expect(parseLocation(url, { endpoint: '', region: '' })).toBeNull(),
 );
 
-test.for([{ gcs: GCS }, { azure: AZURE }])(
-  'a job that knows only S3 finds no URL in the endpoint of %j, but the fix',
-  (backups) => {
-    const endpoint: unknown = expect.stringMatching(/^(Google|Azure) .* too old .* spec\.image/);
-    expect(accessTo(location(backups)).store).toMatchObject({ endpoint });
-  },
-);
-
 test('a copy between two stores reads the credentials of each from its own variables', () => {
   const source = location({ gcs: { ...GCS, secretName: 'google', caSecretName: 'ca' } });
   const target = location({ azure: { ...AZURE, secretName: 'azure' } });

@@ -51,22 +51,15 @@ function storeOf(backups: BackupLocation, role: LocationRole): StoreLocation {
   }
   if (gcs !== undefined) {
     const { bucket, prefix, endpoint: serviceUrl } = gcs;
-    const endpoint = tooOldFor('Google Cloud Storage');
-    return { kind: 'gcs', bucket, prefix, serviceUrl, endpoint, ...access };
+    return { kind: 'gcs', bucket, prefix, serviceUrl, ...access };
   }
   if (azure !== undefined) {
     const { account, container: bucket, prefix, endpoint: serviceUrl } = azure;
-    const endpoint = tooOldFor('Azure Blob Storage');
-    return { kind: 'azure', account, bucket, prefix, serviceUrl, endpoint, ...access };
+    return { kind: 'azure', account, bucket, prefix, serviceUrl, ...access };
   }
   const root = `${before.path}${PATHS.backups}`;
   const path = volumeClaim?.path ?? '';
   return { kind: 'folder', path: path === '' ? root : `${root}/${path}` };
-}
-
-/** Completes the error of a backup job that knows only S3: "the endpoint has to be a URL such as …, not ". */
-function tooOldFor(service: string): string {
-  return `${service}. The image of this backup job is too old for ${service}: set spec.image of the MemoryCluster to a newer one`;
 }
 
 /** Uses the cluster's ServiceAccount to authenticate to the bucket, unless the location names another one. */

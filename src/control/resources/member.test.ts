@@ -146,7 +146,7 @@ test('the node accepts the arguments of any member', () => {
   for (const spec of specs) {
     for (const member of [DATA, LOG]) {
       const { args } = template(spec, { member }).spec.containers[0];
-      const own = args.slice(args.indexOf('/holdfast/src/node/main.ts') + 1);
+      const own = args.slice(args.indexOf('/holdfast/dist/node/main.js') + 1);
       expect(parseArguments(own)).toHaveProperty('options');
     }
   }

@@ -102,13 +102,6 @@ test.for([
   expect(addressUnitFor(maxmemoryBytes)).toBe(unit);
 });
 
-test('members that have only the 8-byte unit get at most 27 GiB', () => {
-  expect(planMemory(200 * GIB, 1000 * GIB, false)).toMatchObject({
-    maxmemoryBytes: 27 * GIB,
-    wantedStorageBytes: 54.5 * GIB,
-  });
-});
-
 test('above 27 GiB, a volume must hold three times maxmemory', () => {
   const plans = [54, 54.5, 102, 102.5, 276, 276.5, 369.5].map((gib) =>
     planMemory(200 * GIB, gib * GIB),

@@ -124,23 +124,18 @@ export interface MemoryPlan {
 /**
  * Divides a data member's memory limit between maxmemory and the V8 heap.
  * @param storageBytes the smallest volume of any member, including log members.
- * @param hasWideUnits false for members of a version that has only the 8-byte address unit.
  */
-export function planMemory(
-  memoryLimitBytes: number,
-  storageBytes: number,
-  hasWideUnits = true,
-): MemoryPlan {
+export function planMemory(memoryLimitBytes: number, storageBytes: number): MemoryPlan {
   const affordableBytes = wholeMib(maxmemoryFor(memoryLimitBytes));
   const byMemory = Math.min(maxDataBytes(8), affordableBytes);
   const storageFits = storageBytes >= storageBytesFor(byMemory);
   const logBytes = Math.min(LOG_BUDGET_BYTES, storageBytes / 2);
   const byStorage = wholeMib((storageBytes - logBytes) / 2);
   const narrowBytes = storageFits ? byMemory : Math.min(byMemory, byStorage);
-  const wideBytes = hasWideUnits ? affordableBytes : 0;
-  const wantedMaxmemoryBytes = wideMaxmemory(wideBytes) ?? byMemory;
+  const wantedMaxmemoryBytes = wideMaxmemory(affordableBytes) ?? byMemory;
   const maxmemoryBytes =
-    wideMaxmemory(Math.min(wideBytes, wholeMib((storageBytes - logBytes) / 3))) ?? narrowBytes;
+    wideMaxmemory(Math.min(affordableBytes, wholeMib((storageBytes - logBytes) / 3))) ??
+    narrowBytes;
   return {
     maxmemoryBytes,
     maxResidentBytes: 0,
@@ -180,12 +175,11 @@ export function residentBytesFor(memoryLimitBytes: number, capacityBytes: number
 export function keyMemoryFor(
   memoryLimitBytes: number,
   spec: Pick<MemoryClusterSpec, 'dataTiering' | 'storage' | 'transactionLog'>,
-  hasWideUnits = true,
 ): number {
   const capacityBytes = capacityBytesOf(spec);
   return capacityBytes > 0
     ? residentBytesFor(memoryLimitBytes, capacityBytes)
-    : planMemory(memoryLimitBytes, smallestStorageBytes(spec), hasWideUnits).maxmemoryBytes;
+    : planMemory(memoryLimitBytes, smallestStorageBytes(spec)).maxmemoryBytes;
 }
 
 /** Returns the volume size that every voter needs with data tiering. The log must outlast a slow snapshot. */

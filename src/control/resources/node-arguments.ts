@@ -26,7 +26,7 @@ const LEASE_MS = (TIMEOUT_MS * Number(OPTIONS.leasePercent.default)) / 100;
 const STALL_MS = Number(OPTIONS.maxStallMs.default);
 
 /**
- * Derives the timing options of members from the spec. It omits defaults, and uses only options that 0.2.0 has.
+ * Derives the timing options of members from the spec. It omits defaults.
  *
  * Invariant: no lease is longer than the default one, and no election timeout is shorter than the default one. A lease
  * depends on the timeouts of the other members, which may run with any earlier or later spec during a rollout.

@@ -12,7 +12,6 @@ import type {
   Settings,
 } from '#protocol/admin/wire.ts';
 import type { Promotion } from '#control/topology/following/plan.ts';
-import { lacksSettings } from '#control/topology/settings.ts';
 import type { Primary, ShardView } from '#control/topology/shard.ts';
 
 /** Identifies a command that was given by annotation. */
@@ -100,7 +99,9 @@ export function settingsAction(
   settings: Settings,
 ): ShardAction | null {
   const isDue =
-    primary !== undefined && record !== undefined && lacksSettings(primary.status, settings);
+    primary !== undefined &&
+    record !== undefined &&
+    primary.status.settingsRevision < settings.revision;
   return isDue ? { type: 'put-settings', member: primary.name, settings } : null;
 }
 

@@ -7,12 +7,12 @@ import type { SNAPSHOT_CONDITIONS } from '#api/conditions/snapshot.ts';
 import type { Snapshot } from '#api/kinds.ts';
 import { describeErrors } from '#api/schema/parse.ts';
 import type { SnapshotStatus } from '#api/snapshot.ts';
-import { sourceOf, isVerificationDue } from './task.ts';
+import { sourceOf } from './task.ts';
 import type { EventInput } from '#control/status/event.ts';
 import { exportedCondition, verifiedCondition } from './backup-status.ts';
 import { backUp } from './create.ts';
 import { remove } from './delete.ts';
-import { withKeyCheck, findKey } from './encryption-key.ts';
+import { withKeyCheck } from './encryption-key.ts';
 import { exportRdb } from './export.ts';
 import { COMPLETE } from './step.ts';
 import type { Intent, ObservedSnapshot, JobInput, Step } from './step.ts';
@@ -109,7 +109,7 @@ function nextStep(observed: ObservedSnapshot, snapshot: Snapshot, now: string): 
     case 'replay':
       return backUp(observed, snapshot, now);
     case 'verify':
-      return (isVerificationDue(snapshot) ? verify : findKey)(observed, snapshot, now);
+      return verify(observed, snapshot, now);
     case 'export':
       return exportRdb(observed, snapshot);
     case 'remove':

@@ -16,7 +16,6 @@ import { accessTo, withIdentity } from '#control/resources/backup-location.ts';
 import { identitiesOf, type Locations } from '#control/resources/backup-pod.ts';
 import { exportedCondition, verifiedCondition } from './backup-status.ts';
 import type { JobInput, ObservedSnapshot } from './step.ts';
-import { isKeyUnknown } from './encryption-key.ts';
 
 /** The oldest RDB version that supports functions. Redis 7.0 and later and Valkey can read it. */
 const RDB_VERSION = 10;
@@ -35,7 +34,7 @@ export function nextTask(snapshot: Snapshot): SnapshotTask | null {
     if (hasTarget(spec)) return status?.recoveryPoint === undefined ? 'plan' : 'replay';
     return spec.copyOf === '' ? 'backup' : 'copy';
   }
-  if (isVerificationDue(snapshot) || isKeyUnknown(snapshot)) return 'verify';
+  if (isVerificationDue(snapshot)) return 'verify';
   return exportedCondition(snapshot, true).reason === 'NotYet' ? 'export' : null;
 }
 

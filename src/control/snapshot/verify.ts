@@ -27,6 +27,7 @@ export function verify(
       return { ...going, fields, verified: problem === '' ? verifying : retrying(problem, reason) };
     }
     case 'done': {
+      // A key check that the operator of 0.3.0 started has verified nothing.
       if (backupJob.result.type === 'checked')
         return { ...going, verified: verifying, dismiss: true };
       const message = 'all parts of the backup are intact';

@@ -59,27 +59,10 @@ export function recoveryTarget(fields: TargetFields): RecoveryTarget | null {
   return { time: time === 'latest' ? time : Date.parse(time), base, indexes };
 }
 
-/** Returns the names of the reachable members whose version has no change feed. */
-export function membersWithoutFeed(
-  shards: readonly Pick<ShardView, 'members'>[],
-): readonly string[] {
-  return shards
-    .flatMap(({ members }) => members)
-    .filter(({ status }) => status !== null && status.hasFeed !== true)
-    .map(({ name }) => name);
-}
-
-/**
- * Adds the log retention while archiving is on. An older primary would reject all settings because of the unknown
- * parameter, so it is omitted until every member is upgraded.
- */
-export function withLogRetention(
-  parameters: Parameters,
-  spec: MemoryClusterSpec,
-  shards: readonly Pick<ShardView, 'members'>[],
-): Parameters {
+/** Adds the log retention while archiving is on. */
+export function withLogRetention(parameters: Parameters, spec: MemoryClusterSpec): Parameters {
   const settings = archiveSettings(spec);
-  if (settings === null || membersWithoutFeed(shards).length > 0) return parameters;
+  if (settings === null) return parameters;
   const wanted =
     parseQuantity(settings.logRetention ?? '') ?? (parseQuantity(spec.storage.size) ?? 0) / 4;
   const bytes = Math.min(Math.max(wanted, MIN_LOG_RETENTION_BYTES), MAX_LOG_RETENTION_BYTES);

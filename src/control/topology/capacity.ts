@@ -5,17 +5,8 @@
 import type { MemberStatus } from '#protocol/admin/wire.ts';
 import { type ShardData, whyDoesNotFit } from '#protocol/config/data-fit.ts';
 
-export type Fill = Pick<
-  MemberStatus,
-  | 'memoryBytes'
-  | 'reservedBytes'
-  | 'captures'
-  | 'maxmemoryBytes'
-  | 'maxmemoryPolicy'
-  | 'maxResidentBytes'
-  | 'ineligibleBytes'
-  | 'measuredIneligibleBytes'
->;
+/** The memory of a shard. An absent figure counts as 0. */
+export type Fill = Pick<MemberStatus, 'memoryBytes' | 'maxmemoryBytes'> & Partial<MemberStatus>;
 
 const MAX_FILLED = 0.8;
 /** The limit for one shard. It exceeds the average by about the tolerance of a slot assignment. */

@@ -1,5 +1,6 @@
 /** Tests the formation decisions that the operator and local mode derive from the members' statuses. */
 import { expect, test } from 'vitest';
+import { UNFORMED } from '#protocol/admin/testing/status.ts';
 import type { BootstrapRecord, MemberStatus } from '#protocol/admin/wire.ts';
 import {
   primaryOf,
@@ -28,31 +29,10 @@ const RECORD: BootstrapRecord = {
 
 function status(at: number, changes: Partial<MemberStatus> = {}): MemberStatus {
   return {
+    ...UNFORMED,
     member: NAMES[at],
     memberId: `id${at}`,
-    clusterId: '',
-    shard: '0001',
     kind: at === 2 ? 'log' : 'data',
-    version: '0.1.0',
-    formed: false,
-    disk: { everFormed: false, healthy: true, freeBytes: 1e9, totalBytes: 2e9 },
-    role: 'unformed',
-    ready: false,
-    term: 0,
-    leader: '',
-    lease: false,
-    commitIndex: 0,
-    appliedIndex: 0,
-    lastIndex: 0,
-    configIndex: 0,
-    voters: [],
-    learners: [],
-    slots: [],
-    settingsRevision: 0,
-    quorum: false,
-    keys: 0,
-    memoryBytes: 0,
-    maxmemoryBytes: 0,
     ...changes,
   };
 }

@@ -134,11 +134,8 @@ function foreign(message: string): FormationStep {
  */
 function recover(observed: ShardInputs, disks: readonly Answering[]): FormationStep {
   const { shard, clusterId, slots } = observed;
-  const record = disks[0].status.record ?? null;
-  const mute = disks.find(({ status }) => (status.record ?? null) === null);
-  if (record === null || mute !== undefined) {
-    return foreign(`the image of ${mute?.name} is too old to adopt volumes`);
-  }
+  const { record } = disks[0].status;
+  if (record === null) return foreign(`${disks[0].name} reports no bootstrap record`);
   const other = disks.find(({ status }) => identityOf(status.record) !== identityOf(record));
   if (other !== undefined) {
     return foreign(`the volumes of ${disks[0].name} and ${other.name} belong to different shards`);

@@ -244,13 +244,6 @@ test('the first voters are bootstrapped, not joined', () => {
   });
 });
 
-test("a leader of an earlier version that does not report its followers' progress causes a wait", () => {
-  const { status, name } = leads({ ...HEALTHY, learners: ['b2'] });
-  const { followers: _, ...older } = status as MembershipStatus;
-  const seats = [{ name, status: older }, follows('s-2', 'b2'), follows('s-3', 'c1')];
-  expect(nextMembershipStep(RECORD, seats)).toMatchObject({ step: 'wait' });
-});
-
 /** A model of a shard that commits every change immediately and knows which members are up. */
 class Model {
   readonly disks = ['a1', 'b1', 'c1'];

@@ -34,8 +34,8 @@ export interface MembershipStatus {
   readonly configIndex: number;
   readonly voters: readonly string[];
   readonly learners: readonly string[];
-  /** The leader's view of the other members. Members of an earlier version omit it. */
-  readonly followers?: readonly MembershipFollower[];
+  /** The leader's view of the other members. */
+  readonly followers: readonly MembershipFollower[];
 }
 
 export interface MembershipFollower {

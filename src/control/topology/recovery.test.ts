@@ -75,12 +75,6 @@ test('an invalid recovery request is refused with a reason', () => {
   expect(refused('0001/s-1:100', two)).toEqual(whole);
   const led = { memberId: 'a1', leader: 'a1', lease: true };
   expect(refused('0001/s-1:100', shard([member('s-1', led)]))).toEqual(whole);
-  const older = { ...STATUS, memberId: 'a1', version: '0' };
-  delete (older as { lastTerm?: number }).lastTerm;
-  const old = shard([{ ...member('s-1', null), status: older }]);
-  expect(refused('0001/s-1:100', old)).toEqual({
-    refused: 's-1 runs version 0, which does not support recovery',
-  });
 });
 
 test('a recovery that succeeded without a response is reported as done', () => {

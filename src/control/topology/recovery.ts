@@ -120,10 +120,7 @@ export function planRecovery(
   const survivor = remainder.survivors.find(({ name }) => name === named.name);
   if (survivor === undefined)
     return { refused: `${named.name} is not a surviving voter of shard ${shardName}` };
-  const { memberId, clusterId, lastIndex, lastTerm, version } = survivor.status;
-  if (lastTerm === undefined) {
-    return { refused: `${named.name} runs version ${version}, which does not support recovery` };
-  }
+  const { memberId, clusterId, lastIndex, lastTerm } = survivor.status;
   if (lastIndex !== Number(index)) {
     return { refused: `the last entry of ${named.name} is ${lastIndex}, not ${index}` };
   }

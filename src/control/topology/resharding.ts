@@ -14,7 +14,7 @@ import {
 } from './assignment/balance.ts';
 import { isNearlyFull, roomBytesOf, totalBytes, usableBytes } from './capacity.ts';
 import { checkScaleIn } from './assignment/scale-in.ts';
-import type { SeenMember, ShardView } from './shard.ts';
+import type { ShardView } from './shard.ts';
 import {
   type SlotAssignment,
   divide,
@@ -161,14 +161,12 @@ function rangesOf(marks: Uint8Array, mark: 0 | 1): readonly SlotRange[] {
  *   revoked permissions.
  * @param pause the reason why no slots may migrate now; '' if they may.
  * @param division the stored slot assignment; null if there is none yet.
- * @param mayEvict true if the specified or the applied `maxmemory-policy` evicts keys.
  */
 export function planResharding(
   shards: readonly MigratingShard[],
   revision: number,
   pause = '',
   division: SlotAssignment | null = null,
-  mayEvict = false,
 ): Resharding {
   const owners = ownersOf(shards) ?? [];
   const isKnown = countSlots(owners.flatMap(({ slots }) => slots)) === SLOT_COUNT;
@@ -189,18 +187,8 @@ export function planResharding(
   }
   if (slotsToGo === null) return { ...SETTLED, slotsToGo };
   const isLeaving = shards.some(({ leaving }) => leaving);
-  const fixed = slotsToGo === 0 && !isLeaving ? '' : whyCannotMigrate(shards);
-  if (fixed !== '' || !shards.every((shard) => isReady(shard, revision))) {
-    return { ...SETTLED, slotsToGo, blocker: fixed };
-  }
+  if (!shards.every((shard) => isReady(shard, revision))) return { ...SETTLED, slotsToGo };
   const held = { ...SETTLED, goals: new Map(clearedGoals), slotsToGo };
-  const evicts = mayEvict && isLeaving && slotsToGo > 0 ? whyScaleInCanEvict(shards) : '';
-  if (evicts !== '') {
-    // The members of a leaving shard are never upgraded.
-    const remedy =
-      'set maxmemory-policy to noeviction, or revert numShards and upgrade the members';
-    return { ...held, blocker: `${evicts}; ${remedy}` };
-  }
   const primaries = new Map(
     shards.flatMap(({ name, primary }) => (primary ? [[name, primary.status] as const] : [])),
   );
@@ -244,33 +232,6 @@ const OUTGROWN_SHARE = 0.1;
 /** A failed migration is reported for this long. */
 const REPORT_FAILURE_MS = 60_000;
 
-/** Returns why the members cannot migrate slots, or '' if they can. */
-export function whyCannotMigrate(
-  shards: readonly { readonly members: readonly Pick<SeenMember, 'name' | 'status'>[] }[],
-): string {
-  for (const { name, status } of shards.flatMap(({ members }) => members)) {
-    if (status?.formed !== true || status.moves !== undefined) continue;
-    return `${name} runs version ${status.version}, which cannot migrate slots`;
-  }
-  return '';
-}
-
-/** Returns why a scale-in of these shards can evict keys under an eviction policy, or '' if it cannot. */
-export function whyScaleInCanEvict(
-  shards: readonly { readonly members: readonly Pick<SeenMember, 'name' | 'kind' | 'status'>[] }[],
-): string {
-  for (const { name, kind, status } of shards.flatMap(({ members }) => members)) {
-    if (kind !== 'data' || status?.formed !== true || hasMemoryChecks(status)) continue;
-    return `${name} runs version ${status.version}, which can evict keys in a scale-in`;
-  }
-  return '';
-}
-
-/** Members of 0.2.0, which do not report their policy, check no slot import and cache their slot sizes. */
-function hasMemoryChecks({ maxmemoryPolicy }: MemberStatus): boolean {
-  return maxmemoryPolicy !== undefined;
-}
-
 /**
  * True if a scale-out sends slots to a nearly full shard while another has room, because the data has grown since it was
  * measured. Search indexes that were incomplete then can multiply its size.
@@ -283,8 +244,6 @@ function isOutgrown(
   const fills = [...primaries.values()];
   // The memory usage counts the keys of a running slice twice.
   if (sizes === undefined || fills.some(({ moves }) => isMigrating(moves))) return false;
-  // Cached sizes would count as a new measurement, and prevent one after the upgrade.
-  if (!fills.every(hasMemoryChecks)) return false;
   const targets = [...transfers.values()].flat().flatMap(({ shard }) => primaries.get(shard) ?? []);
   return (
     targets.some(isNearlyFull) &&

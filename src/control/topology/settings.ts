@@ -4,7 +4,7 @@
  * content for the same revision, even if the operator is killed. The functions are pure, and both the operator and
  * local mode use them.
  */
-import type { MemberStatus, Settings, TokenTrust, UserSetting } from '#protocol/admin/wire.ts';
+import type { Settings, TokenTrust, UserSetting } from '#protocol/admin/wire.ts';
 import type { CaptureDefinition } from '#protocol/capture/definition.ts';
 import { type RequestedUser, resolveUser } from '#control/access/requested-user.ts';
 import type { ShardView } from './shard.ts';
@@ -52,11 +52,6 @@ const DISABLED_DEFAULT_USER: UserSetting = {
 /** Parameter values by name, sorted by name. */
 export type Parameters = Settings['parameters'];
 
-type AppliedSettings = Pick<
-  MemberStatus,
-  'settingsRevision' | 'hasTokenTrust' | 'captures' | 'isAsync'
->;
-
 export interface SettingsDecision {
   readonly settings: Settings;
   /** True if the settings differ from the stored ones and must be stored first. */
@@ -80,9 +75,7 @@ export function settingsFor(
     return Math.max(0, ...members.map(({ status }) => status?.settingsRevision ?? 0));
   };
   const takenOver = newestOf(shards.filter(({ formation }) => formation.step === 'record'));
-  const needsNewRevision =
-    kept !== null &&
-    (kept.revision <= takenOver || shards.some((shard) => hasReplicaWithoutFields(shard, kept)));
+  const needsNewRevision = kept !== null && kept.revision <= takenOver;
   // Settings that are older than those of the members were restored, and may have users that were revoked since.
   const current = kept !== null && kept.revision < newestOf(shards) ? { ...kept, users: [] } : kept;
   const known = needsNewRevision && current !== null ? { ...current, revision: 0 } : current;
@@ -95,39 +88,7 @@ export function settingsFor(
 
 export function hasAsyncMember(shards: readonly Pick<ShardView, 'members'>[]): boolean {
   return shards.some(({ members }) =>
-    members.some(({ status }) => status?.kind === 'data' && status.isAsync === true),
-  );
-}
-
-/** True if the primary must receive `settings`. Replicas get them from the log, without fields that it has dropped. */
-export function lacksSettings(status: AppliedSettings, settings: Settings): boolean {
-  return status.settingsRevision < settings.revision || hasDroppedFields(status, settings);
-}
-
-/** True if the member applied `settings` before its upgrade to a version with token login or change capture. */
-function hasDroppedFields(
-  status: AppliedSettings,
-  { revision, tokenTrust, captures }: Settings,
-): boolean {
-  const lacksKeys = tokenTrust !== undefined && status.hasTokenTrust === false;
-  // A member with async durability reports no captures even if its settings have them.
-  const lacksCaptures =
-    captures !== undefined && status.captures?.length === 0 && status.isAsync !== true;
-  return status.settingsRevision === revision && (lacksKeys || lacksCaptures);
-}
-
-/** A primary accepts a revision again only if it lacks the fields itself, so such a replica needs a new revision. */
-function hasReplicaWithoutFields(
-  { members }: Pick<ShardView, 'members'>,
-  settings: Settings,
-): boolean {
-  const statuses = members.flatMap(({ status }) => status ?? []);
-  const hasFields = (status: MemberStatus): boolean =>
-    (settings.tokenTrust === undefined || status.hasTokenTrust === true) &&
-    (settings.captures === undefined || (status.captures ?? []).length > 0);
-  return (
-    statuses.some((status) => status.role === 'primary' && hasFields(status)) &&
-    statuses.some((status) => status.role === 'replica' && hasDroppedFields(status, settings))
+    members.some(({ status }) => status?.kind === 'data' && status.isAsync),
   );
 }
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { UNFORMED } from '#protocol/admin/testing/status.ts';
 import type { BootstrapRecord, MemberStatus } from '#protocol/admin/wire.ts';
 import { clusterMembers, type Shape, shardNames } from './members.ts';
 import { decideClusterMode, decideShards, type ObservedShape } from './shard-count.ts';
@@ -22,8 +23,8 @@ function formed(numShards: number, status: Partial<MemberStatus> = {}): Observed
       slots: [ranges[at]],
     }),
   );
-  const empty = { slots: [], moves: null, memoryBytes: 0, maxmemoryBytes: 64 * MIB };
-  const reported = { role: 'primary', lease: true, term: 1, formed: true, ...empty, ...status };
+  const empty = { ...UNFORMED, maxmemoryBytes: 64 * MIB };
+  const reported = { ...empty, role: 'primary', lease: true, term: 1, formed: true, ...status };
   const members = clusterMembers('shop', shape(numShards)).map((member) => ({
     ...member,
     status: member.kind === 'data' ? (reported as unknown as MemberStatus) : null,

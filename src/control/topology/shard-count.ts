@@ -8,7 +8,6 @@ import { countSlots } from './assignment/balance.ts';
 import { whyTooFew } from './capacity.ts';
 import { FOLLOWING_PAUSE } from './following/inputs.ts';
 import type { Member, Shape } from './members.ts';
-import { whyCannotMigrate, whyScaleInCanEvict } from './resharding.ts';
 import { primaryOf, type SeenMember, reportsEmptyVolume } from './shard.ts';
 import { type PlannedShard, planShards, type ShardRecords } from './shards.ts';
 
@@ -30,8 +29,6 @@ export interface ObservedShape {
   readonly going: readonly string[];
   /** An external reason why the shard count must not change; '' for none. */
   readonly blocker: string;
-  /** True if the specified or the applied `maxmemory-policy` evicts keys. It matters only for members of 0.2.0. */
-  readonly mayEvict?: boolean;
 }
 
 /** @param subject names the count in a refusal */
@@ -84,7 +81,7 @@ function correctedByMembers({ records, members }: ObservedShape): ShardRecords {
     const record = formed.get(shard);
     const status = primaryOf(seen)?.status;
     if (record === undefined || status === undefined) continue;
-    if (status.retired === true) retiring.add(shard);
+    if (status.retired) retiring.add(shard);
     // Slots migrate only after all initial shards were formed.
     isAdopted ||= countSlots(status.slots.map(parseSlotRange)) > countSlots(record.slots);
   }
@@ -109,7 +106,7 @@ function hasBegun(
 }
 
 function evaluate(
-  { records, members, blocker, mayEvict = false }: ObservedShape,
+  { records, members, blocker }: ObservedShape,
   numShards: number,
 ): ShardsDecision['refusal'] {
   const waits = (message: string) => ({ reason: 'ShardsWait', message }) as const;
@@ -117,24 +114,19 @@ function evaluate(
   const ofShard = Map.groupBy(members, ({ shard }) => shard);
   const shards = records.formed.map(({ shard: name }) => {
     const seen = ofShard.get(name) ?? [];
-    return { name, members: seen, primary: primaryOf(seen) };
+    return { name, primary: primaryOf(seen) };
   });
-  const fixed = whyCannotMigrate(shards);
-  if (fixed !== '') return waits(fixed);
   const silent = shards.find(({ primary }) => primary === undefined);
   if (silent !== undefined) return waits(`shard ${silent.name} has no primary now`);
   const primaries = shards.flatMap(({ primary }) => primary?.status ?? []);
   // The status that `blocker` comes from may be lost.
-  if (primaries.some(({ following }) => following?.isFollowing === true))
-    return waits(FOLLOWING_PAUSE);
+  if (primaries.some(({ following }) => following.isFollowing)) return waits(FOLLOWING_PAUSE);
   if (numShards >= shards.length) return null;
   const message = whyTooFew(primaries, numShards);
   if (message !== '') return { reason: 'DataTooLarge', message };
-  if (primaries.some(({ isBuildingIndexes }) => isBuildingIndexes === true))
+  if (primaries.some(({ isBuildingIndexes }) => isBuildingIndexes))
     return waits('the data size is unknown until the search indexes are built');
-  const evicts = mayEvict ? whyScaleInCanEvict(shards) : '';
-  if (evicts === '') return null;
-  return waits(`${evicts}; upgrade the members or set maxmemory-policy to noeviction`);
+  return null;
 }
 
 /** A cluster with several shards always runs in cluster mode, because no single primary has all keys. */

@@ -111,8 +111,6 @@ async function fetchPoints(
     text += String(chunk);
     if (text.length > MAX_REPLY_LENGTH) throw new Error('the reply is too long');
   }
-  // A member of an earlier release keeps no history.
-  if (response.statusCode === 404) return [];
   if (response.statusCode !== 200) throw new Error(`status ${response.statusCode}`);
   return listAt(JSON.parse(text), metric).filter(
     (point): point is MetricPoint =>

@@ -285,7 +285,7 @@ or (
       'A log entry has an effect that cannot be applied, such as a set member for a key that holds a list. Only that key is affected, and the members compare digests and converge. Find the key: kubectl -n {{ $labels.namespace }} logs {{ $labels.member }}-0 | grep "does not fit"',
     runbook: {
       meaning:
-        'The member could not apply a committed change (an effect) to its key, such as adding a set element to a list. It skipped the change instead of stopping, and asked the primary to compare digests of their data. Only a bug makes a primary commit such a change. The release of [format level 5](how-to/upgrade.md#identify-your-release) has two such bugs: for a script without declared keys inside `MULTI`, and for `GEORADIUS` with a repeated `STORE`.',
+        'The member could not apply a committed change (an effect) to its key, such as adding a set element to a list. It skipped the change instead of stopping, and asked the primary to compare digests of their data. Only a bug makes a primary commit such a change. A log that version 0.1.0 wrote can contain such changes: for a script without declared keys inside `MULTI`, and for `GEORADIUS` with a repeated `STORE`.',
       diagnose: [
         'The log line `committed data does not fit the keyspace` has the key, the log index and the reason.',
         'If a snapshot had the key twice, the second value is kept as `{<key>}:duplicate:1`, or as `<key>:duplicate:<number>` if the name contains braces. The log line has the suffix.',

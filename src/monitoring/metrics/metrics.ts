@@ -14,8 +14,6 @@ export interface MetricRow {
   readonly label?: string;
   /** Replaces `label` in a metric whose sample is a list of {@link Series}. */
   readonly labels?: readonly string[];
-  /** The label's name in the previous release. It is exported as well for one more release. */
-  readonly formerLabel?: string;
   readonly help: string;
 }
 
@@ -375,7 +373,6 @@ export const METRICS = {
   replicationLagEntries: {
     type: 'gauge',
     label: 'peer',
-    formerLabel: 'member',
     help: "Number of entries that a peer's log is behind. Exported only by the primary.",
   },
   replicationLagSeconds: {
@@ -407,13 +404,11 @@ export const METRICS = {
   peerLinkUp: {
     type: 'gauge',
     label: 'peer',
-    formerLabel: 'member',
     help: '1 while the link to a peer is up.',
   },
   pulseLinkUp: {
     type: 'gauge',
     label: 'peer',
-    formerLabel: 'member',
     help: '1 while the heartbeat link to a peer is up. Without it, a primary that is busy for longer than an election timeout may be replaced.',
   },
   peerDroppedFramesTotal: {

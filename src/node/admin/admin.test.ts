@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { Agent, request as httpsRequest } from 'node:https';
 import { afterEach, beforeAll, expect, test } from 'vitest';
+import { UNFORMED } from '#protocol/admin/testing/status.ts';
 import { issue, makeCa, writeTls } from '#node/net/testing/certificates.ts';
 import type { TestCa, TestLeaf } from '#node/net/testing/certificates.ts';
 import { TlsFiles } from '#node/net/tls-files.ts';
@@ -14,12 +15,12 @@ afterEach(async () => {
 });
 
 const STATUS: MemberStatus = {
+  ...UNFORMED,
   member: 'shop-0001-001',
   memberId: '0123456789abcdef',
   clusterId: CLUSTER,
   shard: '0001',
   kind: 'data',
-  version: '0.1.0',
   newestEngineVersion: '8.0',
   formed: true,
   record: null,

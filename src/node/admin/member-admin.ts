@@ -352,11 +352,7 @@ export class MemberAdmin implements AdminHandler {
         revision: applied.revision,
       });
     }
-    // An older primary has stored this revision without the fields that it does not know.
-    const addsFields = (['tokenTrust', 'captures'] as const).some(
-      (field) => settings[field] !== undefined && applied?.[field] === undefined,
-    );
-    if (settings.revision === applied?.revision && !addsFields) {
+    if (settings.revision === applied?.revision) {
       return { ok: { revision: settings.revision, index: member.applier.appliedIndex } };
     }
     const index = await member.propose(settings);

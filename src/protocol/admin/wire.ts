@@ -25,14 +25,14 @@ export interface MemberStatus {
   readonly shard: string;
   readonly kind: 'data' | 'log';
   readonly version: string;
-  /** The highest `engineVersion` that the member accepts. Releases that accept at most 7.3 omit this field. */
-  readonly newestEngineVersion?: string;
+  /** The highest `engineVersion` that the member accepts. Only the operator of 0.3.0 reads it. */
+  readonly newestEngineVersion: string;
   /** True if the member has a bootstrap record and so belongs to a shard. */
   readonly formed: boolean;
   /** The bootstrap record stored on the member's disk. */
-  readonly record?: BootstrapRecord | null;
-  /** The member cannot open its data, and neither votes nor serves. A member of an earlier version exits instead. */
-  readonly damage?: { readonly code: string; readonly message: string } | null;
+  readonly record: BootstrapRecord | null;
+  /** The member cannot open its data, and neither votes nor serves. */
+  readonly damage: { readonly code: string; readonly message: string } | null;
   readonly disk: DiskStatus;
   readonly role: 'primary' | 'replica' | 'log' | 'unformed';
   /**
@@ -47,75 +47,68 @@ export interface MemberStatus {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly lastIndex: number;
-  /** Term of the last entry. Members of an earlier version omit it. */
-  readonly lastTerm?: number;
+  /** Term of the last entry. */
+  readonly lastTerm: number;
   readonly configIndex: number;
   readonly voters: readonly string[];
   readonly learners: readonly string[];
   /** The leader's view of every other member; empty on followers. */
-  readonly followers?: readonly FollowerStatus[];
+  readonly followers: readonly FollowerStatus[];
   /** Ranges by their first and last slot: `"0-5460"`. */
   readonly slots: readonly string[];
   /** Revision of the users and parameters that the member has applied; 0 before the first. */
   readonly settingsRevision: number;
-  /** The applied settings have `tokenTrust`. A member without token login omits this field and drops `tokenTrust`. */
-  readonly hasTokenTrust?: boolean;
-  /** The change captures in the applied settings. Absent if the member's version has none. */
-  readonly captures?: readonly CaptureStatus[];
-  /** The member runs with `durability: async`, and therefore captures no changes. Earlier versions omit this field. */
-  readonly isAsync?: boolean;
-  /** The member serves the change feed. Earlier versions omit this field. */
-  readonly hasFeed?: boolean;
-  /** In bytes. Earlier versions omit this field, and hold at most 27 GiB. */
-  readonly addressUnit?: number;
+  /** The applied settings have `tokenTrust`. Only the operator of 0.3.0 reads it. */
+  readonly hasTokenTrust: boolean;
+  /** The change captures in the applied settings. */
+  readonly captures: readonly CaptureStatus[];
+  /** The member runs with `durability: async`, and therefore captures no changes. */
+  readonly isAsync: boolean;
+  /** Always true. Without it, the operator of 0.3.0 stops archiving. */
+  readonly hasFeed: boolean;
+  /** In bytes. */
+  readonly addressUnit: number;
   /** Present once the member has received a signal to stop. */
   readonly isStopping?: boolean;
-  /** Epoch 0 on a log member. Versions that cannot follow another database omit this field. */
-  readonly following?: { readonly epoch: number; readonly isFollowing: boolean };
+  /** Epoch 0 on a log member. */
+  readonly following: { readonly epoch: number; readonly isFollowing: boolean };
   /** Users in the settings that the member skipped, with the reason. An older node may not know a newer command. */
-  readonly refusedUsers?: readonly { readonly name: string; readonly message: string }[];
-  /** How far the member's wall clock is ahead of the shard time; negative if behind. Earlier versions omit it. */
+  readonly refusedUsers: readonly { readonly name: string; readonly message: string }[];
+  /** How far the member's wall clock is ahead of the shard time; negative if behind. Version 0.3.0 omits it. */
   readonly clockSkewMs?: number;
   readonly quorum: boolean;
   readonly keys: number;
   /** The number of these keys that are in databases other than 0. */
-  readonly furtherKeys?: number;
+  readonly furtherKeys: number;
   readonly memoryBytes: number;
   /** The part of `maxmemory` that a primary's change captures reserve beyond {@link memoryBytes}, now or once promoted. */
-  readonly reservedBytes?: number;
+  readonly reservedBytes: number;
   /** Search indexes are being built, as after a restart, so {@link memoryBytes} will still grow. */
-  readonly isBuildingIndexes?: boolean;
-  /** The part of {@link memoryBytes} that search indexes take. Earlier versions omit this field. */
-  readonly searchIndexBytes?: number;
+  readonly isBuildingIndexes: boolean;
+  /** The part of {@link memoryBytes} that search indexes take. */
+  readonly searchIndexBytes: number;
   readonly maxmemoryBytes: number;
-  /** The applied `maxmemory-policy`. Earlier versions omit this field. */
-  readonly maxmemoryPolicy?: string;
-  /**
-   * The limit on the data in memory, after the tier's buffers; 0 without data tiering. Versions that lack data tiering
-   * omit this field.
-   */
-  readonly maxResidentBytes?: number;
+  /** The applied `maxmemory-policy`. */
+  readonly maxmemoryPolicy: string;
+  /** The limit on the data in memory, after the tier's buffers; 0 without data tiering. */
+  readonly maxResidentBytes: number;
   /** The memory that cannot spill; 0 without data tiering. Until spills have measured it, all resident data counts. */
-  readonly ineligibleBytes?: number;
-  /** The same, but 0 until spills have measured it. Earlier versions omit this field. */
-  readonly measuredIneligibleBytes?: number;
+  readonly ineligibleBytes: number;
+  /** The same, but 0 until spills have measured it. */
+  readonly measuredIneligibleBytes: number;
   /** The host name advertised to clients; '' if the member is not advertised. */
-  readonly clientHost?: string;
-  /** Versions without external access omit it. */
-  readonly external?: ExternalStatus;
+  readonly clientHost: string;
+  readonly external: ExternalStatus;
   /** RFC 3339; '' without TLS. */
-  readonly certificates?: { readonly clientNotAfter: string; readonly peerNotAfter: string };
-  /**
-   * The fingerprints of the encryption keys that the member needs to start from its files; empty without encryption.
-   * Earlier versions omit this field.
-   */
-  readonly neededKeys?: readonly string[];
+  readonly certificates: { readonly clientNotAfter: string; readonly peerNotAfter: string };
+  /** The fingerprints of the encryption keys that the member needs to start from its files; empty without encryption. */
+  readonly neededKeys: readonly string[];
   /** The initial snapshot that an unformed member holds for its shard. */
-  readonly seed?: HeldInitialSnapshot | null;
-  /** Slot migrations from or to this shard, as its primary reports them. Versions without slot migration omit it. */
-  readonly moves?: MigrationStatus | null;
+  readonly seed: HeldInitialSnapshot | null;
+  /** Slot migrations from or to this shard, as its primary reports them. */
+  readonly moves: MigrationStatus | null;
   /** The shard owns no slots and accepts none again. */
-  readonly retired?: boolean;
+  readonly retired: boolean;
   readonly lastFailover?: {
     readonly cause: string;
     readonly refusedWriteMs: number;
@@ -138,7 +131,7 @@ export interface MigrationStatus {
   } | null;
   /** The number of slots being imported from other shards. */
   readonly importing: number;
-  /** Null again once a slice has migrated, except on members of 0.2.0. */
+  /** Null again once a slice has migrated. */
   readonly lastFailure: { readonly reason: string; readonly agoMs: number } | null;
 }
 
@@ -155,7 +148,7 @@ export interface MigrationGoal {
   readonly isScaleIn?: boolean;
 }
 
-/** GET /v1/slot-sizes: the memory usage of each slot's keys and, after 0.2.0, their index entries. */
+/** GET /v1/slot-sizes: the memory usage of each slot's keys and their index entries. */
 export interface SlotSizes {
   /** Bytes for each of the 16384 slots, in slot order. */
   readonly bytes: readonly number[];
@@ -191,7 +184,7 @@ export interface BootstrapRecord {
   readonly slots: readonly SlotRange[];
   /**
    * The shard's initial snapshot. A first voter accepts this record only if it holds a snapshot with this digest. If
-   * absent, the shard starts empty. Members of the first release do not support this field.
+   * absent, the shard starts empty.
    */
   readonly seed?: { readonly digest: string };
 }
@@ -263,7 +256,7 @@ export interface Settings {
   readonly aclName?: string;
   /** Absent if no user has token login. */
   readonly tokenTrust?: TokenTrust;
-  /** Absent if the cluster has no change capture. Members below format level 8 drop it. */
+  /** Absent if the cluster has no change capture. */
   readonly captures?: readonly CaptureDefinition[];
 }
 

@@ -79,8 +79,8 @@ export interface HistoryEvent extends ShardCut {
 export interface PlanReport {
   readonly type: 'plan';
   readonly clusterId: string;
-  /** The namespace of the archived cluster. The job of release a8f46a7 omits it. */
-  readonly namespace?: string;
+  /** The namespace of the archived cluster. */
+  readonly namespace: string;
   readonly timeMs: number;
   /** The name of the base backup. */
   readonly base: string;

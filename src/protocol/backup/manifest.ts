@@ -25,7 +25,7 @@ export interface Part {
   readonly memoryBytes: number;
   /** The part of `memoryBytes` that search indexes take; absent if it is 0 or unknown. */
   readonly searchIndexBytes?: number;
-  /** The address unit with which `memoryBytes` was measured. Release a8f46a7 omits it. */
+  /** The address unit with which `memoryBytes` was measured. Version 0.1.0 omits it. */
   readonly addressUnit?: AddressUnit;
 }
 
@@ -73,7 +73,7 @@ export interface ArchiveBinding {
   readonly highest: Readonly<Record<string, number>>;
   /** No write in the parts is later. The `shardTimeMs` of a part can be earlier than its last write. */
   readonly timeMs: number;
-  /** Absent in the archives of release a8f46a7. */
+  /** Absent in the archives of version 0.1.0. */
   readonly lineage?: Lineage;
 }
 

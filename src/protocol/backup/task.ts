@@ -39,11 +39,6 @@ interface InBucket {
 interface NotS3 {
   /** The URL of the service; '' for the vendor's default. */
   readonly serviceUrl: string;
-  /**
-   * A message, never a URL. A backup job that knows only S3 treats every bucket as an S3 bucket. It rejects this value
-   * before it sends a request, and quotes it in the error.
-   */
-  readonly endpoint?: string;
 }
 
 /**
@@ -142,8 +137,6 @@ export type Expiry = 'keep' | 'shift';
 export interface VerifyTask extends Access {
   readonly task: 'verify';
   readonly manifest: string;
-  /** If true, the job reads only the manifest, which proves that it has the key, and reports `checked`. */
-  readonly isKeyCheck?: boolean;
 }
 
 export interface RemoveTask extends Access {
@@ -221,12 +214,8 @@ export type Report =
       readonly leftOut: readonly string[];
     }
   | { readonly type: 'verified'; readonly records: number; readonly sizeBytes: number }
-  /** After a key check, `keys` has the fingerprints of the job's keys. A dry run predicts `leftOut`. */
-  | {
-      readonly type: 'checked';
-      readonly keys?: readonly string[];
-      readonly leftOut?: readonly string[];
-    }
+  /** A dry run predicts `leftOut`. */
+  | { readonly type: 'checked'; readonly leftOut?: readonly string[] }
   | { readonly type: 'removed' }
   | {
       readonly type: 'exported';

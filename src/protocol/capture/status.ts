@@ -40,6 +40,7 @@ export interface StreamStatus {
 export interface CaptureStatus {
   readonly definition: CaptureDefinition;
   /** Only a member that is `capturing` reports streams, outboxes and slots. */
+  /** Only a primary of 0.3.0 reports `olderMembers`, until it has announced its format level. */
   readonly state: 'capturing' | 'replica' | 'following' | 'olderMembers' | 'nameCollision';
   /** With `nameCollision`: a key that the capture did not create, although it has a reserved name. */
   readonly collidingKey: string;

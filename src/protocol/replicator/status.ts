@@ -74,7 +74,7 @@ export const CUTOVER_TIMEOUT_MS = 10_000;
 export type CutoverCheck = CutoverResult & {
   readonly clusterId: string;
   readonly epoch: number;
-  /** The promotion that the result is for; '' for none. Absent for a Redis source, and from an older replicator. */
+  /** The promotion that the result is for; '' for none. Absent for a Redis source. */
   readonly request?: string;
 };
 

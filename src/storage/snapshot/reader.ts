@@ -59,7 +59,7 @@ export class SnapshotReader {
   }
 
   /**
-   * Passes on only the keys in these slot ranges, and those of other databases. Version d464de7 could write a key to a
+   * Passes on only the keys in these slot ranges, and those of other databases. Version 0.1.0 could write a key to a
    * shard that did not own it; that copy must not replace the owner's.
    */
   onlySlots(slots: readonly SlotRange[]): this {

@@ -156,8 +156,7 @@ export class Holdfast implements System, Administration {
   async recover(isLast: boolean): Promise<void> {
     const healedMs = Date.now();
     await this.#untilHealthy();
-    if (this.#options.options.upgrade && (isLast || this.#waitsForUpgrade))
-      await this.#finishUpgrade();
+    if (this.#options.options.upgrade && isLast) await this.#finishUpgrade();
     await this.#untilChangesApply();
     await this.#timeProbe.untilTimeIsRight();
     await this.#untilReplicated(healedMs);
@@ -291,13 +290,6 @@ export class Holdfast implements System, Administration {
     await this.#main.follow(define(this.#options.folder, 'main', this.#desired));
   }
 
-  /** True if resharding cannot end before the upgrade does, because an upgraded shard sends slots to an older one. */
-  get #waitsForUpgrade(): boolean {
-    const { changing = [] } = this.#main.observation ?? {};
-    const isRefused = changing.some((change) => change.includes('members of an older version'));
-    return isRefused && this.#members.outdated.length > 0;
-  }
-
   /** The workloads' data keeps growing, so the size checks may refuse any scale-in but the first. */
   async #revertRefusedScaleIn(): Promise<void> {
     const isTooLarge = this.#main.observation?.refused.includes('cannot spill') === true;
@@ -310,9 +302,7 @@ export class Holdfast implements System, Administration {
       await Promise.all(this.#clusters.map((cluster) => cluster.refresh()));
       await this.#revertRefusedScaleIn();
       const reasons = this.#clusters.flatMap(({ observation: seen }) =>
-        seen === null
-          ? 'no status'
-          : [...seen.missing, ...(this.#waitsForUpgrade ? [] : seen.changing), seen.refused],
+        seen === null ? 'no status' : [...seen.missing, ...seen.changing, seen.refused],
       );
       return reasons.filter((reason) => reason !== '').join('; ');
     });

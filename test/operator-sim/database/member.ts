@@ -1,6 +1,6 @@
 /** Models the process of a member: the Secrets that it has loaded, and its admin API. */
 import { isDeepStrictEqual } from 'node:util';
-import { NEWEST_ENGINE_VERSION } from '#base/engine-version.ts';
+import { UNFORMED } from '#protocol/admin/testing/status.ts';
 import { SLOT_COUNT } from '#base/slot.ts';
 import { inspect, signerOf } from '#control/pki/inspect.ts';
 import { itemNamed, type KubeObject, listAt, stringAt } from '#kube/object.ts';
@@ -18,9 +18,6 @@ import { parseBytes } from '#protocol/config/option.ts';
 import { secretText, type Store } from '../kubernetes/store.ts';
 import { type Credentials, type PodReply, type PodRequest } from '../platform/platform.ts';
 import { count, type Disk, Shard } from './shard.ts';
-
-/** The image of the previous release, whose members neither report their keys nor rewrite their files. */
-export const OLD_IMAGE = 'holdfast:old';
 
 export function keysOf(secret: KubeObject | undefined): string[] {
   return secretText(secret, 'key')
@@ -41,7 +38,6 @@ export function secretOf(
 
 export class Member {
   readonly disk: Disk;
-  readonly isOld: boolean;
   /** Set once the member must restart with a new memberId. */
   isSetAside = false;
   readonly #shards: Shard[];
@@ -57,7 +53,6 @@ export class Member {
     const [container] = listAt(pod, 'spec', 'containers');
     const args = listAt(container, 'args');
     this.disk = disk;
-    this.isOld = stringAt(container, 'image') === OLD_IMAGE;
     this.#shards = shards;
     this.#maxmemoryBytes = parseBytes(String(args[args.indexOf('--maxmemory') + 1])) || 2 ** 28;
   }
@@ -91,7 +86,7 @@ export class Member {
 
   /** Rewrites the files whose key is no longer in the key file. Returns true if there were any. */
   rewrite(): boolean {
-    const kept = this.disk.keys.filter((key) => this.isOld || this.#keyFile.includes(key));
+    const kept = this.disk.keys.filter((key) => this.#keyFile.includes(key));
     if (kept.length === this.disk.keys.length) return false;
     this.#need(kept);
     return true;
@@ -161,6 +156,7 @@ export class Member {
     const { index = 0, term = 0, configIndex = 0, voters = [], learners = [] } = log ?? {};
     const external = this.#hint?.external;
     return {
+      ...UNFORMED,
       member,
       memberId,
       kind,
@@ -171,7 +167,6 @@ export class Member {
       clusterId: shard?.record.clusterId ?? '',
       shard: member.split('-')[1],
       version: '1.0.0',
-      newestEngineVersion: NEWEST_ENGINE_VERSION,
       formed: shard !== null,
       record: shard?.record ?? null,
       disk: {
@@ -202,8 +197,6 @@ export class Member {
         }),
       slots: (applied?.slots ?? []).map((range) => range.join('-')),
       settingsRevision: log?.settings?.revision ?? 0,
-      hasFeed: true,
-      addressUnit: 8,
       following: applied?.following ?? { epoch: 0, isFollowing: false },
       keys: count(applied?.slots ?? []),
       memoryBytes: count(applied?.slots ?? []) * data.slotBytes,
@@ -222,7 +215,7 @@ export class Member {
         ? { slotsToGo: shard.slotsToGo, moving: null, importing: 0, lastFailure: null }
         : null,
       retired: applied?.retired ?? false,
-      ...(this.isOld ? {} : { neededKeys: this.#neededKeys }),
+      neededKeys: this.#neededKeys,
     };
   }
 }

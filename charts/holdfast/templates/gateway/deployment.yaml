@@ -42,7 +42,7 @@ spec:
         args:
         - --max-old-space-size=128
         - --max-semi-space-size=4
-        - /holdfast/src/gateway/main.ts
+        - /holdfast/dist/gateway/main.js
         - --cluster-domain={{ .Values.clusterDomain }}
         - {{ printf "--tables=%s" (toJson $tables) | quote }}
         - {{ printf "--backups=%s" (default dict .Values.backups | toJson) | quote }}

@@ -4,27 +4,19 @@ import { archiveLocation } from '#api/follow/spec.ts';
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { archiveSettings } from '#api/point-in-time.ts';
 import { parseQuantity } from '#api/schema/quantity.ts';
-import { truncatedList } from '#api/truncated-list.ts';
 import { type Fill, lacksRemedy, whyTooFullToPromote } from '#control/topology/capacity.ts';
 import type { FollowInputs } from './inputs.ts';
 
 export interface Blocker {
-  readonly reason: 'Suspended' | 'NoSource' | 'MembersOutdated';
+  readonly reason: 'Suspended' | 'NoSource';
   readonly message: string;
 }
 
 /** Returns null if the cluster can have a replicator. */
-export function blockerOf({ spec, shards }: FollowInputs): Blocker | null {
+export function blockerOf({ spec }: FollowInputs): Blocker | null {
   if (spec.suspend) return { reason: 'Suspended', message: 'the cluster is suspended' };
   const missing = whyNoSource(spec);
-  if (missing !== '') return { reason: 'NoSource', message: missing };
-  const outdated = shards
-    .flatMap(({ members }) => members)
-    .filter(({ status }) => status !== null && status.following === undefined)
-    .map(({ name }) => name);
-  if (outdated.length === 0) return null;
-  const message = `the image of ${truncatedList(outdated)} is too old to follow another database: upgrade the members`;
-  return { reason: 'MembersOutdated', message };
+  return missing === '' ? null : { reason: 'NoSource', message: missing };
 }
 
 function whyNoSource({ follow, backups }: MemoryClusterSpec): string {

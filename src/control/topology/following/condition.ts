@@ -19,7 +19,6 @@ const FAULTS: ReadonlySet<string> = new Set<FollowCondition['reason']>([
   'ReplicationStopped',
   'ReplicatorUnavailable',
   'NoSource',
-  'MembersOutdated',
   'SplitBrain',
   'PromotionUnverified',
 ]);

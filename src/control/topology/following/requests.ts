@@ -108,7 +108,6 @@ function force(inputs: FollowInputs, status: FollowStatus, token: string): Reque
     mayHaveRecord &&
     blockerOf(inputs) === null &&
     observed.problem === '' &&
-    (check === null || check.request !== undefined) &&
     Date.parse(now) - Date.parse(request.time) < FORCE_WAIT_MS;
   if (canConsult && decision?.result !== 'ready')
     return { status: { ...status, request: { ...request, waitingFor: CONSULTING } } };

@@ -1,3 +1,4 @@
+/** Implements the commands for the synonyms of an index, and for the dictionaries that FT.SPELLCHECK reads. */
 import { stringOf } from '#engine/search/argument.ts';
 import type { Task } from '#engine/search/distributed/job.ts';
 import { SearchError } from '#engine/search/errors.ts';

@@ -1,3 +1,4 @@
+/** Helpers for sorted-set commands that look up a sorted set, find members and write them to the reply. */
 import type { CommandContext } from '#engine/commands/spec.ts';
 import { ERRORS } from '#protocol/resp/errors.ts';
 

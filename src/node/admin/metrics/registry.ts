@@ -123,10 +123,7 @@ function valuesOf(row: MetricRow, name: string, sample: MetricsSample[MetricKey]
   }
   const values: Value[] = [];
   for (const [labelValue, value] of Object.entries(sample)) {
-    const labels = {
-      ...(row.label === undefined ? {} : { [row.label]: labelValue }),
-      ...(row.formerLabel === undefined ? {} : { [row.formerLabel]: labelValue }),
-    };
+    const labels = row.label === undefined ? {} : { [row.label]: labelValue };
     if (typeof value === 'number') values.push({ labels, value: value });
     else values.push(...histogramValues(name, labels, value as HistogramCounts));
   }

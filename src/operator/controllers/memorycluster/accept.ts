@@ -34,7 +34,7 @@ import type { PlannedShard } from '#control/topology/shards.ts';
 import { windowFor, windowMinutes } from '#control/topology/windows.ts';
 import { defaultZoneSpread, usableZones } from '#control/topology/zones.ts';
 import type { ZoneSpread } from '#control/topology/zones.ts';
-import { hasWideUnits, narrowsUnit } from './address-units.ts';
+import { narrowsUnit } from './address-units.ts';
 import { scheduleError } from './backups/schedule.ts';
 import { type GroupValues, resolveGroups } from './groups/resolve.ts';
 import { setsOf, shardRecords } from './membership/member-list.ts';
@@ -49,7 +49,7 @@ import { zoneSpreadOf } from './scheduling/live-spread.ts';
 import { plaintextRefusals } from './security/source-protection.ts';
 import { adoptionProblem } from './storage/adoption.ts';
 import { claimsOf, clusterIdOf, isEncrypted } from './storage/claims.ts';
-import { evaluateTiering, imageRefusals, whyCapacityForbids } from './storage/tiering.ts';
+import { evaluateTiering, whyCapacityForbids } from './storage/tiering.ts';
 import { classOf, isReplaceable, largestSize, mayHoldData } from './storage/unbound-claims.ts';
 
 export type AcceptedReason = ReasonOf<typeof CLUSTER_CONDITIONS, 'Accepted'>;
@@ -111,13 +111,12 @@ export function accept(observed: Observed, written: MemoryClusterSpec): DesiredS
   // A new cluster keeps adopted volumes as they are, so a storage rejection does not make it wait.
   const ofVolumes = evaluateStorage(observed, spec, tiering.isSizeAutomatic, patch);
   const { image, fallbackImage } = decideImage(observed, sets, effective, spec.image);
-  const kept = isNew ? null : keptEngineVersion(observed, sets, image, spec.engineVersion);
+  const kept = isNew ? null : keptEngineVersion(observed, sets, spec.engineVersion);
   if (kept !== null) patch.engineVersion = kept.version;
   const refusals = [
     ...ofVolumes,
     ...groups.refusals,
     ...(tiering.refusal === null ? [] : [tiering.refusal]),
-    ...imageRefusals(observed, spec),
     ...evaluateShape(decision, spec, patch),
     ...(kept === null ? [] : [{ reason: kept.reason, message: kept.message }]),
     ...evaluateClusterMode(observed, built, spec, patch),
@@ -289,7 +288,7 @@ function evaluateCaptures(
       ? (status.maxResidentBytes ?? 0) || status.maxmemoryBytes || Infinity
       : Infinity,
   );
-  const planned = keyMemoryFor(bytesOf(limits.memory), spec, hasWideUnits(observed));
+  const planned = keyMemoryFor(bytesOf(limits.memory), spec);
   return decideCaptures(
     spec.changeCaptures,
     observed.settings?.captures ?? [],
@@ -355,9 +354,7 @@ function whyMemoryCannotChange(
   );
   if (ofCapacity !== '') return `${stays}: ${ofCapacity}`;
   if (bytesOf(limits.memory) >= bytesOf(before)) return '';
-  const [is, was] = [limits.memory, before].map((limit) =>
-    keyMemoryFor(bytesOf(limit), spec, hasWideUnits(observed)),
-  );
+  const [is, was] = [limits.memory, before].map((limit) => keyMemoryFor(bytesOf(limit), spec));
   const ofCaptures = whyCapturesDoNotFit(
     decideCaptures(spec.changeCaptures, observed.settings?.captures ?? [], was).captures,
     is,
@@ -375,8 +372,7 @@ function whyMemoryCannotChange(
       anyMemberExceeds(observed, own, limits.memory) &&
       !fitsNoNode(observed, own) &&
       !statuses.some(
-        (status) =>
-          status.shard === shard && status.kind === 'data' && status.isBuildingIndexes !== true,
+        (status) => status.shard === shard && status.kind === 'data' && !status.isBuildingIndexes,
       )
     );
   });

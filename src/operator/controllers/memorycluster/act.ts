@@ -449,11 +449,9 @@ class Run implements Outcome {
     const clients = members.flatMap((name) => this.#tools.members.client(this.#key, name) ?? []);
     const survey = clients.length < members.length ? null : await surveySlots(clients, number);
     if (survey === null) return;
-    const { bytes, errorPercentage } = survey;
     await this.#apply(assignmentConfigMap(this.#context, divide(shards, survey)));
-    const isBySize = bytes !== null;
     this.#tools.env.log.info(
-      { cluster: this.#key, isBySize, errorPercentage },
+      { cluster: this.#key, errorPercentage: survey.errorPercentage },
       'slot assignment computed',
     );
   }

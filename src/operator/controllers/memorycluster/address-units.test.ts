@@ -1,4 +1,4 @@
-/** Tests clusters whose memory limit allows more than 27 GiB of data, with members of this and of earlier versions. */
+/** Tests clusters whose memory limit allows more than 27 GiB of data. */
 import { expect, test } from 'vitest';
 import { viewCluster } from './cluster-view.ts';
 import type { Observed } from './observed.ts';
@@ -27,16 +27,6 @@ function asking(base: Observed, spec: object): Observed {
   return withPlaceholders({ ...base, cluster, object });
 }
 
-/** Replaces the status of the members whose name matches: with that of an earlier version, or with none. */
-function reporting(observed: Observed, names: RegExp, as: 'earlier' | 'silent'): Observed {
-  const members = [...observed.members].map(([name, member]) => {
-    if (member.status === null || !names.test(name)) return [name, member] as const;
-    const { addressUnit: _, ...earlier } = member.status;
-    return [name, { ...member, status: as === 'earlier' ? earlier : null }] as const;
-  });
-  return { ...observed, members: new Map(members) };
-}
-
 function maxmemoryOf(observed: Observed): number | undefined {
   return viewCluster(observed, NOW)?.memory.maxmemoryBytes;
 }
@@ -51,13 +41,10 @@ test('volumes that hold 27 GiB still fit a larger limit, and the condition names
   });
 });
 
-test('maxmemory exceeds 27 GiB only after every member has a version that can address more', () => {
+test('a maxmemory above 27 GiB restarts the members with a wider address unit', () => {
   const base = serving({ spec: sized('50Gi', '200Gi') });
   expect(maxmemoryOf(base)).toBe(27 * GIB);
   const asked = asking(base, sized('52Gi', '200Gi'));
-  expect(maxmemoryOf(reporting(asked, /./, 'earlier'))).toBe(27 * GIB);
-  expect(maxmemoryOf(reporting(asked, /001$/, 'earlier'))).toBe(27 * GIB);
-  expect(maxmemoryOf(reporting(asked, /./, 'silent'))).toBe(27 * GIB);
   const raised = plan(asked, NOW);
   expect(maxmemoryOf(asked)).toBe(MAXMEMORY_OF_52_GIB);
   expect(plannedChanges(raised)).toEqual([
@@ -65,18 +52,6 @@ test('maxmemory exceeds 27 GiB only after every member has a version that can ad
     'restart-pod shop-0001-002-0',
   ]);
   expect(JSON.stringify(raised.actions)).toContain('{"name":"HOLDFAST_ADDRESS_UNIT","value":"16"}');
-});
-
-test('a wide cluster keeps its maxmemory unless every member reports an earlier version', () => {
-  const base = serving({ spec: sized('52Gi', '200Gi') });
-  const oneEarlier = reporting(base, /002$/, 'earlier');
-  const unclear = [
-    reporting(base, /./, 'silent'),
-    oneEarlier,
-    reporting(oneEarlier, /01$/, 'silent'),
-  ];
-  expect(unclear.map(maxmemoryOf)).toEqual(unclear.map(() => MAXMEMORY_OF_52_GIB));
-  expect(maxmemoryOf(reporting(base, /./, 'earlier'))).toBe(27 * GIB);
 });
 
 test('a cache may shrink to a narrower address unit only if its data fits', () => {

@@ -22,13 +22,11 @@ import { departedMembers } from '#control/safety/departed.ts';
 import { type Evidence, whyUnsafe } from '#control/safety/gate.ts';
 import { followingPause } from '#control/topology/following/inputs.ts';
 import type { Member } from '#control/topology/members.ts';
-import { mayEvict } from '#control/safety/eviction-policy.ts';
 import { planResharding } from '#control/topology/resharding.ts';
 import type { Resharding } from '#control/topology/resharding.ts';
 import type { ShardView } from '#control/topology/shard.ts';
 import { type SlotOwnership, slotOwnership } from '#control/status/facts.ts';
 import { accept } from './accept.ts';
-import { hasWideUnits } from './address-units.ts';
 import type { DesiredState } from './accept.ts';
 import { type ArchiveWait, isWaiting, migrationPause, suspensionWait } from './archive/waits.ts';
 import { planRestoration } from './backups/restore.ts';
@@ -180,8 +178,7 @@ export function reshardingOf(
   pause: string,
 ): Resharding {
   const revision = observed.settings?.revision ?? 0;
-  const evicts = mayEvict(context.spec.parameters, observed.settings?.parameters);
-  return planResharding(shards, revision, pause, storedAssignment(observed, context), evicts);
+  return planResharding(shards, revision, pause, storedAssignment(observed, context));
 }
 
 /**
@@ -200,7 +197,7 @@ function memoryFor(
   const leastBytes = tieredStorageBytes(appliedBytes);
   const planFor = (bytes: number): MemoryPlan =>
     capacityBytes === 0
-      ? planMemory(limitBytes, bytes, hasWideUnits(observed))
+      ? planMemory(limitBytes, bytes)
       : planTieredMemory(limitBytes, Math.max(bytes, leastBytes), capacityBytes);
   const storageBytes = smallestStorageBytes(spec);
   const wanted = planFor(storageBytes);

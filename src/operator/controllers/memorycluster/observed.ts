@@ -177,6 +177,8 @@ export interface ObservedMember {
   /** null if the member could not be queried; `error` has the reason. */
   readonly status: MemberStatus | null;
   readonly error: string;
+  /** True if the member holds the data of a shard, and its version is below the baseline. `status` is then null. */
+  readonly isTooOld?: boolean;
   /**
    * Identifies the peer hints last sent to the member. Kept only in memory, so a restarted operator sends them again.
    */

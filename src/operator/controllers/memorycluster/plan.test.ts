@@ -366,7 +366,6 @@ test('an unhealthy member with an old template is replaced at once', () => {
 });
 
 test.each([
-  ['numShards', { numShards: 2 }, 'ShardsWait'],
   ['engineVersion', { engineVersion: '6.2' }, 'DowngradeRefused'],
   ['snapshotWindow', { snapshotWindow: '03:00-03:30' }, 'WindowTooShort'],
   ['nodeType', { nodeType: 'db.x9.huge' }, 'NodeTypeUnknown'],

@@ -30,6 +30,7 @@ import type { Observed } from './observed.ts';
 import { planAutoscaling } from './resharding/autoscaling.ts';
 import { migrationActions } from './resharding/migration.ts';
 import { withDeferredEviction } from './rollout/deferred-eviction.ts';
+import { unsupportedVersion } from './rollout/baseline.ts';
 import type { UpgradeState } from './rollout/fleet.ts';
 import { planOperations } from './rollout/requested-operations.ts';
 import { planRollout, roleActions } from './rollout/rollout.ts';
@@ -39,9 +40,9 @@ import { accessActions } from './security/access.ts';
 import { planRotation, rotationEvents } from './security/ca-rotation.ts';
 import { certificateActions } from './security/certificate-plan.ts';
 import { planPasswords } from './security/passwords.ts';
-import { factsOf, spreadOf } from './status/conditions.ts';
+import { factsOf, spreadOf, unreadable } from './status/conditions.ts';
 import { isOrdinary } from './status/ordinary-reasons.ts';
-import { report, reportUnreadable } from './status/report.ts';
+import { report, reportInactive } from './status/report.ts';
 import { planDeletion } from './storage/deletion.ts';
 import { goneVolumes, replacementOf, goneVolumeEvent } from './storage/lost-volumes.ts';
 import { planVolumes } from './storage/undersized-volumes.ts';
@@ -51,7 +52,7 @@ export interface Plan {
   readonly actions: readonly Action[];
   readonly status: MemoryClusterStatus;
   readonly events: readonly EventInput[];
-  /** null if the spec cannot be parsed, in which case there are no actions. */
+  /** null if the cluster is not reconciled, in which case there are no actions. */
   readonly context: ClusterContext | null;
   /** Delay until the next reconcile if nothing changes in Kubernetes. Members are polled, not watched. */
   readonly requeueAfterMs: number;
@@ -77,16 +78,17 @@ export function plan(observed: Observed, now: string): Plan {
   const view = viewed && withDeferredEviction(viewed);
   const deletion = planDeletion(observed, view, now);
   const { finalizers, heldBy } = deletion;
-  if (view === null) {
-    const status = reportUnreadable(observed, now);
-    const events = statusEvents(observed, status, view);
+  const unsupported = unsupportedVersion(observed);
+  if (view === null || unsupported !== null) {
+    const status = reportInactive(observed, unsupported ?? unreadable(observed), now);
+    const isDeleted = observed.object.metadata.deletionTimestamp !== undefined;
     return {
-      actions: [],
+      actions: view !== null && isDeleted ? inPhases(deletion.actions) : [],
       status,
-      events,
-      context: null,
+      events: statusEvents(observed, status, null),
+      context: isDeleted ? (view?.context ?? null) : null,
       requeueAfterMs: INACTIVE_MS,
-      finalizers,
+      finalizers: unsupported === null || isDeleted ? finalizers : null,
       upgradeState: 'excluded',
     };
   }

@@ -445,7 +445,6 @@ test('an invalid spec is reported in Accepted', () => {
 test.for([
   ['a fingerprint', { keyId: 'a', keyFingerprint: 'a:11' }, ['a:11', 'renamed:11']],
   ['only an ID', { keyId: 'a' }, ['a:11', 'renamed:11']],
-  ['no key', {}, ['a:11', 'renamed:11']],
 ] as const)(
   `a Snapshot that recorded %s is ready exactly while the Secret has its key (SEED=${SEED})`,
   ([, recorded, sufficient]) => {
@@ -463,8 +462,7 @@ test.for([
     );
     let [keys, before] = [['a:11'], 'Complete'];
     for (let step = 0; step < 100; step++) {
-      const backupJob = { state: 'done', result: { type: 'checked', keys } } as const;
-      const planned = planSnapshot({ ...observed({ status, backupJob }), keys }, LATER);
+      const planned = planSnapshot({ ...observed({ status }), keys }, LATER);
       const reason = sufficient.some((key) => keys.includes(key)) ? 'Complete' : 'KeyMissing';
       expect(condition(planned, 'Ready')).toContain(reason);
       expect(planned.events.map((event) => event.reason)).toEqual(
@@ -497,7 +495,7 @@ test('a backup is ready only on its own claim, or on a new one after a verificat
   expect(ready(second, { verifiedAt: LATER })).toContain('Complete');
 });
 
-test('a Snapshot that recorded no key needs every key of the Secret until it is verified', () => {
+test('a Snapshot that recorded several keys needs all of them until it is verified, and one that recorded none is not checked', () => {
   const result = { type: 'backup', object: OBJECT, manifest: MANIFEST } as const;
   const backupJob = { state: 'done', result } as const;
   const backups = { ...CLAIM, encryption: { secretName: 'keys' } };
@@ -509,16 +507,9 @@ test('a Snapshot that recorded no key needs every key of the Secret until it is 
     return condition(planned, 'Ready');
   };
   expect(readyWith([])).toContain('KeyMissing');
-  const { send } = planSnapshot({ ...observed({ status }), keys: ['c:33'] }, LATER);
-  expect(send?.task).toMatchObject({ task: 'verify', isKeyCheck: true });
-  const denied = { state: 'failed', code: 'KeyMissing', message: 'no key b', endedAt: LATER };
-  expect(readyWith(['c:33'], { backupJob: { ...denied, code: 'Denied' } })).toContain(
-    'False Retrying',
-  );
-  expect(readyWith(['c:33'], { backupJob: denied })).toContain('no key b');
-  expect(readyWith(['a:11', 'b:22'])).toContain('KeyMissing');
-  const checked = { state: 'done', result: { type: 'checked', keys: ['a:11', 'b:22'] } };
-  expect(readyWith(['a:11', 'b:22'], { backupJob: checked })).toContain('Complete');
+  expect(readyWith(['c:33'])).toContain('Complete');
+  status = { ...status, encryptionKey: 'a:11 b:22' };
+  expect(readyWith(['a:11', 'b:22'])).toContain('Complete');
   expect(status.verifiedAt).toBeUndefined();
   expect(readyWith(['a:11'])).toContain('lacks the key b that may have encrypted');
   expect(readyWith(['b:22'])).toContain('lacks the key a that may have encrypted');

@@ -141,7 +141,7 @@ export function dropExportedSlots(store: Store, first: number, last: number): nu
 }
 
 /**
- * Empties the slots whose keys are about to arrive from another shard. Version d464de7 could write keys into slots that
+ * Empties the slots whose keys are about to arrive from another shard. Version 0.1.0 could write keys into slots that
  * the shard did not own, and no client could read them.
  */
 export function dropStrays(store: Store, arriving: SlotIndex, first: number, last: number): void {

@@ -4,7 +4,7 @@
  *
  * A duplicate key or element normally fails the load, and the caller discards the whole keyspace
  * (`KeyspaceCore.clear`). The exception is a duplicate key when a shard member loads a snapshot, because release
- * d464de7 could write such files. The loader then keeps the second value under a name that ends in `:duplicate:<n>` and
+ * 0.1.0 could write such files. The loader then keeps the second value under a name that ends in `:duplicate:<n>` and
  * reports a conflict.
  *
  * Records may move or spill between two ops, so a value that arrives in parts is found again by its name. The bytes

@@ -109,15 +109,6 @@ test('switching archiving off removes the archiver, the parameter and the status
   expect(JSON.stringify(planned.status)).not.toMatch(/archive|pointInTime/i);
 });
 
-test('members without the change feed do not get the parameter', () => {
-  const planned = plan(
-    withStatuses(archived(), (name) => ({ hasFeed: !name.endsWith('-001') })),
-    NOW,
-  );
-  expect(plannedChanges(planned)).toEqual(['delete-archiver']);
-  expect(reasonOf(planned.status, 'ArchiveHealthy')).toBe('MembersOutdated');
-});
-
 test.each([
   ['NoPlace', { backups: {} }, {}],
   ['ClaimNotShared', {}, { claimProblem: 'claim backups is ReadWriteOnce' }],

@@ -30,7 +30,14 @@ const FROM = { clusterName: 'old', time: 'latest', backups: ARCHIVED_SPEC.backup
 const MANIFEST = 'old/id/temporary.json';
 const CUT = { shard: '0001', index: 41, timeMs: NOW_MS - 7 };
 const RESULTS: Readonly<Record<string, Result>> = {
-  plan: { type: 'plan', clusterId: 'id', timeMs: NOW_MS - 5, base: 'base-1', cuts: [CUT] },
+  plan: {
+    type: 'plan',
+    namespace: 'app',
+    clusterId: 'id',
+    timeMs: NOW_MS - 5,
+    base: 'base-1',
+    cuts: [CUT],
+  },
   replay: { type: 'backup', object: MANIFEST, manifest: {} as Manifest },
   restore: { type: 'restored', seeds: [{ shard: '0001', digest: 'a', records: 1 }], leftOut: [] },
   remove: { type: 'removed' },

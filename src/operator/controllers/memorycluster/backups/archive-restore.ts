@@ -56,7 +56,7 @@ export function archiveOrigin(
     .digest('hex')
     .slice(0, 16);
   const status = cluster.status?.restore;
-  // A refused request may have been corrected. Release a8f46a7 recorded none.
+  // A refused request may have been corrected. Version 0.1.0 recorded none.
   const recorded = (status?.request ?? request) === request ? status : undefined;
   const archivedBackups =
     archived && withIdentity(archived.spec.backups, archived.spec.serviceAccountName);

@@ -40,13 +40,12 @@ const ORIGIN: NonNullable<RestoreState['origin']> = {
  */
 function waiting(
   backupJob: ObservedBackupJob = NO_BACKUP_JOB,
-  initialSnapshotOf: (member: string) => InitialSnapshot | null | undefined = () => null,
+  initialSnapshotOf: (member: string) => InitialSnapshot | null = () => null,
   spec: object = SPEC,
 ): Observed {
   const observed = running({ spec });
   const members = [...observed.members.keys()].map((name): [string, ObservedMember] => {
     const content = initialSnapshotOf(name);
-    if (content === undefined) return [name, member(observed, name)];
     const seed = content === null ? null : { ...content, voters: memberIdsOfShard(observed, name) };
     return [name, changed(observed, name, { seed })];
   });
@@ -64,12 +63,6 @@ function memberIdsOfShard({ members }: Observed, name: string): string[] {
   const shard = name.slice(0, name.lastIndexOf('-'));
   const all = [...members].filter(([other]) => other.startsWith(shard));
   return all.map(([, { status }]) => status?.memberId ?? '');
-}
-
-function member({ members }: Observed, name: string): ObservedMember {
-  const state = members.get(name);
-  if (state === undefined) throw new Error(`there is no ${name}`);
-  return state;
 }
 
 function requestedJob(
@@ -205,11 +198,6 @@ test('the restore task shows whether the cluster evicts keys', () => {
   expect(requestedJob(waiting()).task).not.toHaveProperty('evicts');
 });
 
-test('an image that cannot check RDB files restores them without the check', () => {
-  const old = unchecked({ state: 'busy', percentage: null, problem: 'unknown task check' });
-  expect(createsMembers(plan(old, NOW))).toBe(true);
-});
-
 test('the restore task lists the first members of all shards, and no shard is formed before it ends', () => {
   const { task } = requestedJob(waiting());
   expect(task).toMatchObject({
@@ -286,15 +274,6 @@ test('a failed restore reports its cause and is retried after a delay or a spec 
   const other = plan(waiting({ ...failed, taskHash: 'with less memory' }), NOW);
   expect(plannedChanges(other)).toContain('delete-backup-job');
   expect(other.status.phase).toBe('creating');
-});
-
-test('a member whose image cannot load an initial snapshot is named in the status', () => {
-  const planned = plan(
-    waiting(NO_BACKUP_JOB, () => undefined),
-    NOW,
-  );
-  expect(condition(planned, 'Stalled')).toContain('the image of shop-0001-001 is too old');
-  expect(plannedChanges(planned)).not.toContain('start-backup-job');
 });
 
 test('nothing is created while the Snapshot is incomplete', () => {

@@ -27,8 +27,6 @@ import type { Restoration, RestoreRequest } from './restoration.ts';
 
 /** Delay before a failed restore is retried. */
 const RETRY_MS = 300_000;
-/** The error of a backup job whose image is too old to check a source. Its restore task makes the same checks. */
-const CHECK_UNKNOWN = 'unknown task check';
 /** Maximum number of entries in `status.restore.leftOut`. */
 const MAX_LEFT_OUT = 20;
 
@@ -83,13 +81,6 @@ export function planRestoration(
   const waits = shards.some(({ members }) => members.some(({ status }) => status === null));
   if (inputs.clusterId === '' || waits)
     return { jobRequest: null, snapshotDigests: unknown, problem: '' };
-  const old = shards.flatMap(({ members }) =>
-    members.filter(({ status }) => status?.seed === undefined),
-  );
-  if (old.length > 0) {
-    const problem = `the image of ${old[0].name} is too old to restore a backup`;
-    return { jobRequest: null, snapshotDigests: unknown, problem };
-  }
   const jobRequest = jobRequestOf(restore.origin, context, shards, inputs);
   const { backupJob } = restore;
   const isItsOwn = backupJob.taskHash === taskHash(jobRequest.task);
@@ -135,9 +126,9 @@ function planCheck(
     heldBytes: residentBytesOf(limits),
   };
   if (restore.backupJob.taskHash !== taskHash(task)) return { jobRequest, problem: '' };
-  const problem = problemOf(restore);
-  const hasPassed = restore.backupJob.job.state === 'done' || problem === CHECK_UNKNOWN;
-  return hasPassed ? null : { jobRequest, problem };
+  return restore.backupJob.job.state === 'done'
+    ? null
+    : { jobRequest, problem: problemOf(restore) };
 }
 
 function problemOf({ backupJob: { job } }: RestoreState): string {

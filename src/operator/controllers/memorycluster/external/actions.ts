@@ -53,7 +53,7 @@ function switchovers(view: ClusterView, now: string): readonly Action[] {
       return [];
     const isElected = lastFailover?.shard === shard && Date.parse(lastFailover.time) >= sinceMs;
     if (!isElected && Date.parse(now) - sinceMs < ALLOCATION_MS) return [];
-    const { configIndex, term, voters, followers = [] } = primary.status;
+    const { configIndex, term, voters, followers } = primary.status;
     const target = followers.find(
       ({ name, memberId, caughtUp }) =>
         caughtUp &&

@@ -279,9 +279,8 @@ test("the names that the user's certificate lacks are reported and not advertise
   expect(addressOf(observed, SECOND)).toBe('');
 });
 
-test('a refused Service, an old member and a port in use are each reported', () => {
+test('a refused Service and a port in use are each reported', () => {
   const observed = allocated(requested(NODE_PORT));
-  expect(conditionOf(observed)).toMatch(/^MembersOutdated/);
   const refusal = {
     reason: 'Refused',
     object: 'Service/shop-external',

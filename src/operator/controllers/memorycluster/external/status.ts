@@ -67,12 +67,8 @@ function memberProblem(
   if (context.spec.suspend) return ['Suspended', 'the cluster is suspended'];
   const members = [...external.members].map(([name, route]) => {
     const status = observed.members.get(name)?.status ?? null;
-    return { name, ...route, responds: status !== null, reported: status?.external };
+    return { name, ...route, reported: status?.external };
   });
-  const old = members.filter(({ responds, reported }) => responds && reported === undefined);
-  if (old.length > 0) {
-    return ['MembersOutdated', `the image of ${namesOf(old)} does not support external clients`];
-  }
   const failed = members.find(({ reported }) => (reported?.error ?? '') !== '');
   if (failed !== undefined) {
     return [

@@ -30,20 +30,13 @@ export function planFollow(view: ClusterView, now: string): FollowPlan {
     previous: view.observed.previous,
     isNew: view.seeding !== null && !isUndecided,
     shards: view.shards,
-    observed: { ...view.observed.following, problem: problemOf(view) },
+    observed: { ...view.observed.following, problem: view.observed.following.problem },
     commands: newCommands(view.observed),
     isResharding: isResharding(view),
     splitCheck: view.observed.archiver?.status?.splitCheck ?? null,
     now,
   });
   return isUndecided ? { ...plan, condition: null } : plan;
-}
-
-/** An older image has no replicator, and its pod fails with an error that does not name the cause. */
-function problemOf({ observed: { following, operator }, context: { spec } }: ClusterView): string {
-  if (following.problem === '' || ['', operator.image].includes(spec.image))
-    return following.problem;
-  return `check that spec.image is recent enough for spec.follow: ${following.problem}`;
 }
 
 /** Returns null if no promotion or demotion is in progress. */

@@ -90,13 +90,9 @@ describe('a new cluster', () => {
     expect(forms(planned(holding('new'), seeded))).toBe(true);
   });
 
-  test('does not start empty if spec.follow is removed or its members are too old', () => {
-    const plans = [{}, REDIS_SPEC].map((spec) => planned(running(), { phase: 'checked' }, spec));
-    expect(plans.map(({ status }) => reasonOf(status, 'Following'))).toEqual([
-      'NoSource',
-      'MembersOutdated',
-    ]);
-    expect(plans.some(forms)).toBe(false);
+  test('does not start empty if spec.follow is removed', () => {
+    const result = planned(running(), { phase: 'checked' }, {});
+    expect([reasonOf(result.status, 'Following'), forms(result)]).toEqual(['NoSource', false]);
   });
 });
 
@@ -253,7 +249,9 @@ describe('a promotion', () => {
     cluster.cutover = { result: 'refused', ...PROBLEM };
     expect(cluster.request('promote', '@1').settle().status.follow?.phase).toBe('stopped');
     expect(cluster.result('promote')).toBe('Refused: the cause');
-    expect(cluster.request('promote', 'force@2').settle().status.follow).toMatchObject({
+    cluster.request('promote', 'force@2').settle();
+    cluster.seconds += 60;
+    expect(cluster.settle().status.follow).toMatchObject({
       phase: 'promoted',
       unverified: true,
       promotion: { forced: true },
@@ -338,7 +336,6 @@ describe('a demotion', () => {
 
   test.each([
     ['must name the standby', { spec: REDIS_SPEC }],
-    ['too old', { hasOldMembers: true }],
     ['healthy archive', { previous: serving({ spec: { numShards: 2 } }).previous }],
     ['older than the status', { previous: undefined }],
   ])('is refused with "%s"', (words, change) => {

@@ -59,10 +59,6 @@ test('each data member gets a Service, which is advertised to clients once it ex
   });
 });
 
-test('members of the previous version keep advertising their pod names', () => {
-  expect(memberServices(serving())).toEqual([]);
-});
-
 test('a member gets its Service only when it presents a certificate with the Service name', () => {
   const observed = withServiceSupport();
   const certificates = { clientNotAfter: '2026-01-02T00:00:00.000Z', peerNotAfter: '' };

@@ -112,7 +112,7 @@ function hasService({ observed, context }: Seen, member: Member): boolean {
 /** Returns true if the member can advertise its Service and its certificate is valid for the Service name. */
 function canUseService({ observed, context }: Seen, member: Member): boolean {
   const status = observed.members.get(member.name)?.status;
-  if (status?.clientHost === undefined) return false;
+  if (!status) return false;
   if (!context.spec.tlsEnabled) return true;
   const { shown } = observed.certificates;
   // An updated Secret reaches a running member only after a delay.

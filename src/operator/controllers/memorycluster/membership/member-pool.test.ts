@@ -15,7 +15,7 @@ const MEMBERS = [...serving({ spec: { numShards: 12 } }).members.values()].map((
 }));
 const ignore = (): void => undefined;
 const reply = (response: ServerResponse): void =>
-  void response.end('{"memberId":"id","formed":true}');
+  void response.end('{"memberId":"id","version":"0.3.0","formed":true}');
 
 let server: Server;
 let pool: MemberPool;
@@ -64,4 +64,19 @@ test('polls are limited, but members that do not respond hold up no others', asy
   });
   expect(started[0]).toBe(MAX_POLLS);
   expect(polled.filter(({ status }) => status === null)).toEqual([]);
+});
+
+test.each([
+  [{ formed: true, damage: null }, true],
+  [{ formed: true, damage: { code: 'LOG_VERSION' } }, undefined],
+  [{ formed: false }, undefined],
+])('a member of 0.2.0 has no status, and counts as too old only with data: %j', async (fields, isTooOld) => {
+  respond = (response) =>
+    void response.end(JSON.stringify({ member: 'm', memberId: 'id', version: '0.2.0', ...fields }));
+  const [polled] = await pool.poll(CLUSTER, MEMBERS.slice(0, 1), ignore);
+  expect([polled.status, polled.error, polled.isTooOld]).toEqual([
+    null,
+    'm runs version 0.2.0; upgrade to 0.3.0 first',
+    isTooOld,
+  ]);
 });

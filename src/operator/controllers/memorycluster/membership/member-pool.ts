@@ -3,6 +3,7 @@
  * peer addresses was last sent, so that an unchanged list is not sent again. Makes no decisions.
  */
 import { NodeClient } from '#clients/admin/client.ts';
+import { NodeClientError } from '#clients/admin/errors.ts';
 import { ADMIN_PORT } from '#api/names.ts';
 import { errorCode, errorMessage } from '#kube/errors.ts';
 import type { ObservedMember, ObservedPod } from '#operator/controllers/memorycluster/observed.ts';
@@ -115,7 +116,11 @@ export class MemberPool {
       return { name, pod, status, error: '', peersHash: connection.peersHash };
     } catch (error) {
       this.#onFailure(errorCode(error));
-      return nothing(errorMessage(error));
+      const isTooOld =
+        error instanceof NodeClientError &&
+        error.code === 'MemberTooOld' &&
+        error.details['hasData'] === true;
+      return { ...nothing(errorMessage(error)), ...(isTooOld && { isTooOld }) };
     }
   }
 

@@ -119,7 +119,7 @@ export function planSettings(view: ClusterView): SettingsPlan {
   const frozen = spec.paused ? observed.settings : null;
   const { settings, changed } = settingsFor(
     aclWithPasswords(observed),
-    frozen?.parameters ?? withLogRetention(effectiveParameters(spec.parameters), spec, shards),
+    frozen?.parameters ?? withLogRetention(effectiveParameters(spec.parameters), spec),
     observed.settings,
     shards,
     signer && { ...signer, audience: tokenAudience(namespace, clusterName), clusterName },

@@ -23,11 +23,9 @@ export function claimNotes(
   const status = seen?.pod?.claim === claim?.metadata.name ? (seen?.status ?? null) : null;
   const isEmpty =
     status === null ? claim === undefined || isMarkedEmpty(claim) : reportsEmptyVolume(status);
-  // A member of an earlier version reports no keys, and may need every key that was ever first in the Secret.
-  const first = status === null ? [] : (observed.encryption?.keys?.slice(0, 1) ?? []);
-  const keys = status?.neededKeys ?? new Set([...listedIn(claim, ANNOTATIONS.keys), ...first]);
+  const keys = status?.neededKeys ?? listedIn(claim, ANNOTATIONS.keys);
   return withoutEmpty({
-    [ANNOTATIONS.keys]: [...keys].toSorted().join(),
+    [ANNOTATIONS.keys]: keys.toSorted().join(),
     [ANNOTATIONS.memberId]:
       status?.memberId ?? claim?.metadata.annotations?.[ANNOTATIONS.memberId] ?? '',
     // An apply could not remove the annotation from a claim that another tool has restored.

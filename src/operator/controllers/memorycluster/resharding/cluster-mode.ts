@@ -25,7 +25,7 @@ export function whyStillStandalone(
   const pause = followingPause(previous?.follow);
   if (pause !== '') return `clusterMode stays false: ${pause}`;
   const statuses = data.flatMap(({ metadata }) => members.get(metadata.name)?.status ?? []);
-  const keys = Math.max(0, ...statuses.map(({ furtherKeys = 0 }) => furtherKeys));
+  const keys = Math.max(0, ...statuses.map(({ furtherKeys }) => furtherKeys));
   if (keys > 0) {
     return `clusterMode stays false: databases 1 to 15 have ${keys} keys that would be inaccessible in cluster mode; move or delete them`;
   }

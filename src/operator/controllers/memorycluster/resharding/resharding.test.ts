@@ -127,20 +127,6 @@ test('reverting a scale-out midway migrates the slots back and removes the new s
   expect(shardsOfSets(cluster)).toEqual(['0001', '0002']);
 });
 
-test('resharding waits for members whose version cannot migrate slots, and names them', () => {
-  const cluster = new Cluster(2, {});
-  for (const count of [1, 3]) {
-    cluster.desiredShards(count);
-    const { status } = cluster.reconcile();
-    expect(condition(status, 'Accepted')).toMatchObject({
-      status: 'False',
-      reason: 'ShardsWait',
-      message: 'numShards stays 2: shop-0001-001 runs version 0.1.0, which cannot migrate slots',
-    });
-    expect(shardsOfSets(cluster)).toEqual(['0001', '0002']);
-  }
-});
-
 test('a scale-in that the data does not fit is rejected before any migration, with the sizes in the message', () => {
   const full = { moves: IDLE, memoryBytes: 600 * 2 ** 20, maxmemoryBytes: 1000 * 2 ** 20 };
   const cluster = new Cluster(2, full);
@@ -243,56 +229,3 @@ test('a shard whose bootstrap record was deleted keeps its members', () => {
   );
   expect(events.map(({ reason }) => reason)).not.toContain('ShardRemoved');
 });
-
-test.each(
-  ['noeviction', 'volatile-lru', 'ALLKEYS-LFU'].flatMap((policy) =>
-    [1, 3].flatMap((numShards) => [true, false].map((isOld) => ({ policy, numShards, isOld }))),
-  ),
-)(
-  'only a scale-in that could evict keys waits for members of 0.2.0: $policy, $numShards shards, isOld=$isOld',
-  ({ policy, numShards, isOld }) => {
-    const reported = isOld ? { version: '0.2.0' } : { maxmemoryPolicy: policy };
-    const cluster = new Cluster(2, { moves: IDLE, ...reported });
-    const parameters = { 'maxmemory-policy': policy };
-    cluster.desiredShards(2, { parameters });
-    cluster.settle();
-    cluster.desiredShards(numShards, { parameters });
-    cluster.settle();
-    const waits = isOld && numShards === 1 && policy !== 'noeviction';
-    const message = condition(cluster.last.status, 'Accepted')?.message ?? '';
-    expect(message.includes('runs version 0.2.0, which can evict keys')).toBe(waits);
-    expect(Object.keys(cluster.sizes())).toHaveLength(waits ? 2 : numShards);
-
-    cluster.desiredShards(numShards);
-    cluster.settle();
-    expect(Object.keys(cluster.sizes())).toHaveLength(numShards);
-  },
-);
-
-test.each(
-  ['volatile-lru', 'allkeys-lfu'].flatMap((policy) =>
-    [1, 2].flatMap((rounds) =>
-      ['noeviction', 'revert'].map((remedy) => ({ policy, rounds, remedy })),
-    ),
-  ),
-)(
-  'a running scale-in of 0.2.0 members pauses for $policy after $rounds reconciles, until $remedy',
-  ({ policy, rounds, remedy }) => {
-    const cluster = new Cluster(2, { moves: IDLE, version: '0.2.0' });
-    cluster.settle();
-    cluster.desiredShards(1);
-    for (let round = 0; round < rounds; round++) cluster.reconcile();
-    const parameters = { 'maxmemory-policy': policy };
-    cluster.desiredShards(1, { parameters });
-    const actions = Array.from({ length: 10 }, () => cluster.reconcile().actions).flat();
-    expect(actions.flatMap((action) => (action.type === 'put-moves' ? action.to : []))).toEqual([]);
-    expect(condition(cluster.last.status, 'Reconciling')?.message).toContain(
-      'runs version 0.2.0, which can evict keys in a scale-in',
-    );
-
-    if (remedy === 'revert') cluster.desiredShards(2, { parameters });
-    else cluster.desiredShards(1);
-    cluster.settle();
-    expect(Object.keys(cluster.sizes())).toHaveLength(remedy === 'revert' ? 2 : 1);
-  },
-);

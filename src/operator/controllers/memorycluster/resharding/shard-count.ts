@@ -7,7 +7,6 @@ import {
 } from '#operator/controllers/memorycluster/membership/member-list.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { requestedShards } from '#control/autoscaling/decide.ts';
-import { mayEvict } from '#control/safety/eviction-policy.ts';
 import { followingPause } from '#control/topology/following/inputs.ts';
 import { currentShardCount, decideShards as decide } from '#control/topology/shard-count.ts';
 import type { ShardsDecision } from '#control/topology/shard-count.ts';
@@ -16,7 +15,7 @@ import { isStandalone } from './cluster-mode.ts';
 /** @param sets the members' StatefulSets */
 export function decideShards(
   observed: Observed,
-  spec: Pick<MemoryClusterSpec, 'numShards' | 'autoscaling' | 'parameters'>,
+  spec: Pick<MemoryClusterSpec, 'numShards' | 'autoscaling'>,
   sets: readonly KubeObject[],
 ): ShardsDecision & { readonly currentShards: number } {
   const { previous } = observed;
@@ -30,7 +29,6 @@ export function decideShards(
     blocker:
       followingPause(previous?.follow) ||
       (sets.some(isStandalone) ? 'its members still run in standalone mode' : ''),
-    mayEvict: mayEvict(spec.parameters, observed.settings?.parameters),
   };
   const currentShards = currentShardCount(shape);
   const count = requestedShards(spec, previous?.autoscaling, currentShards);

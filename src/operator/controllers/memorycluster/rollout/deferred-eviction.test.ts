@@ -118,7 +118,11 @@ test.each([1, 2, 3])('the policy applies to %i shards without a scale-out', (cou
 });
 
 test.each([0.1, 0.79, 1])('the policy waits for a blocked scale-out at a fill of %d', (fill) => {
-  const cluster = new Cluster(1, { maxmemoryBytes: 2 ** 30, memoryBytes: fill * 2 ** 30 });
+  const cluster = new Cluster(1, {
+    maxmemoryBytes: 2 ** 30,
+    memoryBytes: fill * 2 ** 30,
+    following: { epoch: 0, isFollowing: true },
+  });
   cluster.settle();
   cluster.desiredShards(2, EVICTS);
   expect(reasonOf(cluster.reconcile().status, 'Accepted')).toBe('ShardsWait');

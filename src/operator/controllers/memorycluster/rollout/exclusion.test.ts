@@ -113,12 +113,6 @@ test('a migration that fails for lack of memory yields to the restarts that add 
   expect(simulation.disruptions).toEqual([`restart-pod ${REPLICA}-0`]);
 });
 
-test('members that cannot migrate slots are upgraded to a version that can', () => {
-  const simulation = new SimulatedCluster().write({ numShards: 2, ...IMAGE });
-  simulation.settle();
-  expect(simulation.disruptions.at(-1)).toBe(`restart-pod ${PRIMARY}-0`);
-});
-
 test.for([
   ['a new template', IMAGE, {}],
   ['a new template in its window', { ...IMAGE, maintenanceWindow: OPEN }, {}],

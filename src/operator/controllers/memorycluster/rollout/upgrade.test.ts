@@ -21,7 +21,7 @@ const window = { maintenanceWindow: 'sun:05:00-sun:06:00' };
 /** Returns a serving cluster that was created before the operator was upgraded. */
 function upgraded(spec: object = window, input: ClusterInput = {}): Observed {
   const base = serving({ ...input, spec });
-  return { ...base, operator: { ...base.operator, image: 'holdfast:2', version: '0.2.0' } };
+  return { ...base, operator: { ...base.operator, image: 'holdfast:2', version: '0.4.0' } };
 }
 
 test('outside its window a cluster keeps its image and reports the pending upgrade', () => {

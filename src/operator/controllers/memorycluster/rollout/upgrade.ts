@@ -10,7 +10,7 @@ import { newCommands } from '#control/shards/commands.ts';
 import type { EndedCommand } from '#control/shards/commands.ts';
 import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
 import { isReshaping } from '#control/topology/shard.ts';
-import { compareVersions } from '#control/topology/versions.ts';
+import { compareVersions } from '#protocol/admin/versions.ts';
 import { isOpen } from '#control/topology/windows.ts';
 import { narrowerParameters } from './deferred-eviction.ts';
 import { areHealthy } from './exclusion.ts';

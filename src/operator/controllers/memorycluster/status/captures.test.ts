@@ -49,7 +49,7 @@ test.each([
   [{}, { state: 'full' }, 'CaptureFull'],
   [{}, { state: 'gap' }, 'CaptureGap'],
   [{ state: 'nameCollision', collidingKey: 'k' }, {}, 'CaptureNameTaken'],
-  [{ state: 'olderMembers' }, {}, 'CaptureUnsupported'],
+  [{ state: 'olderMembers' }, {}, 'CaptureStarting'],
   [{ state: 'following' }, {}, 'CaptureAwaitsPromotion'],
 ] as const)(
   'a primary that reports %o and the stream %o causes the reason %s',
@@ -67,17 +67,6 @@ test('a changed filter is not reported as healthy until the primary has it', () 
   expect(step(cluster)).toEqual(['CaptureStarting', 'store-settings 3']);
   expect(step(cluster.write({}))).toEqual(['', 'store-settings 4']);
   expect(cluster.observed.settings).not.toHaveProperty('captures');
-});
-
-test('members without change capture get the definitions again after their upgrade', () => {
-  const cluster = withCapture();
-  expect(step(cluster)).toEqual(['CaptureUnsupported']);
-  cluster.setStatus(REPLICA, { captures: [] }).setStatus(PRIMARY, { captures: [] });
-  expect(step(cluster)).toEqual(['CaptureStarting', `put-settings ${PRIMARY}`]);
-  expect(step(cluster.setStatus(PRIMARY, report(cluster)))).toEqual([
-    'Capturing',
-    'store-settings 3',
-  ]);
 });
 
 test('a new capture waits until no member runs with async durability', () => {

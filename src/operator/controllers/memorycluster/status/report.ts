@@ -25,6 +25,7 @@ import { currentVolumeSizes } from '#operator/controllers/memorycluster/objects.
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
 import { isResharding } from '#operator/controllers/memorycluster/resharding/migration.ts';
 import { pendingUpdates } from '#operator/controllers/memorycluster/rollout/pending-updates.ts';
+import type { ClusterIntent } from '#control/status/facts.ts';
 import { replicaSelector, selectorText, withoutEmpty } from '#control/resources/manifest.ts';
 import { reachableFrom } from '#control/resources/policies.ts';
 import { primaryHost } from '#control/resources/services.ts';
@@ -35,16 +36,19 @@ import { isReshaping } from '#control/topology/shard.ts';
 import { findNamed } from '#control/status/find-named.ts';
 import { shardStatus } from '#control/status/shards.ts';
 import { reportCertificates } from './certificates.ts';
-import { evaluateConditions, ready, unreadable } from './conditions.ts';
+import { evaluateConditions, ready } from './conditions.ts';
 import type { Findings } from './conditions.ts';
 import { admitsAnySource } from '#operator/controllers/memorycluster/security/access.ts';
 
 /** @param now RFC 3339 */
-export function reportUnreadable(observed: Observed, now: string): MemoryClusterStatus {
+export function reportInactive(
+  observed: Observed,
+  intents: readonly ClusterIntent[],
+  now: string,
+): MemoryClusterStatus {
   const generation = observed.object.metadata.generation ?? 0;
   const commands = refusedCommands(observed).map((command) => ({ ...command, time: now }));
   const kept = observed.previous ?? { shards: [], inactiveFields: [], commands, conditions: [] };
-  const intents = unreadable(observed);
   const others = kept.conditions.filter(
     ({ type }) => !intents.some((intent) => intent.type === type),
   );

@@ -74,21 +74,6 @@ test('users are applied even if no keys were ever read', () => {
   ]);
 });
 
-test('members without token login get the settings again only after their upgrade', () => {
-  const cluster = withTokenUser({});
-  expect(step(cluster)).toEqual(['MembersOutdated']);
-  expect(step(cluster.setStatus(REPLICA, { hasTokenTrust: false }))).toEqual(['MembersOutdated']);
-  expect(step(cluster.setStatus(PRIMARY, { hasTokenTrust: false }))).toEqual([
-    'Applying',
-    `put-settings ${PRIMARY}`,
-  ]);
-  expect(step(cluster.setStatus(PRIMARY, { hasTokenTrust: true }))).toEqual([
-    'Applying',
-    'store-settings 3',
-  ]);
-  expect(step(cluster)).toEqual(['Applying', `put-settings ${PRIMARY}`]);
-});
-
 test.each([
   [
     { refusal: 'unknown-key', error: '' },

@@ -1,6 +1,5 @@
 /** Computes the condition `TokenLoginReady`. Pure. */
 import type { CLUSTER_CONDITIONS, ConditionIntent } from '#api/conditions/conditions.ts';
-import { truncatedList } from '#api/truncated-list.ts';
 import { hasTokenUser } from '#control/topology/settings.ts';
 import type { ClusterView } from '#operator/controllers/memorycluster/cluster-view.ts';
 import type { ObservedTokenKeys } from '#operator/controllers/memorycluster/observed.ts';
@@ -24,14 +23,7 @@ export function tokenLoginReady(
   const serving = [...members.values()].flatMap(({ status }) =>
     status?.role === 'primary' || status?.role === 'replica' ? [status] : [],
   );
-  const outdated = serving.filter(({ hasTokenTrust }) => hasTokenTrust === undefined);
-  if (outdated.length > 0) {
-    const message = `these members need an upgrade to accept tokens: ${truncatedList(outdated.map(({ member }) => member))}`;
-    return { type, status: 'False', reason: 'MembersOutdated', message };
-  }
-  const lacksKeys = serving.some(
-    (one) => one.settingsRevision < settings.revision || one.hasTokenTrust === false,
-  );
+  const lacksKeys = serving.some((one) => one.settingsRevision < settings.revision);
   if (applied < settings.revision || lacksKeys) {
     return {
       type,

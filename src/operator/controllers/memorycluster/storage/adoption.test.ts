@@ -157,11 +157,6 @@ test.each<[string, Readonly<Record<string, Partial<MemberStatus>>>, string]>([
     },
     'the volumes of shop-0001-001 and shop-0001-002 belong to different shards',
   ],
-  [
-    'a member too old to report its record',
-    { '002': { record: null } },
-    'the image of shop-0001-002 is too old',
-  ],
 ])('%s: no shard is formed, and the reason is reported', (_, statuses, message) => {
   let observed = running();
   for (const [suffix, status] of Object.entries(statuses)) {

@@ -41,7 +41,7 @@ test('full disks are named in a condition and an Event, and the cluster stays re
 
 test.each([
   ['is ready', PRIMARY],
-  ['is not ready, as in older versions', ''],
+  ['is not ready', ''],
 ])('a rollout keeps a primary with a full disk whose pod %s, and its majority', (_, ready) => {
   const all = full([PRIMARY, REPLICA, LOG], ready, 'old');
   expect(plannedChanges(plan(all, NOW))).toEqual([`restart-pod ${REPLICA}-0 force`]);

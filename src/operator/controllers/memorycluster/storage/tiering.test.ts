@@ -158,14 +158,3 @@ test('more memory is rejected if the wider address unit could fill the capacity'
     ).reason;
   expect([raised('100Gi'), raised('110Gi')]).toEqual(['DataTooLarge', 'Accepted']);
 });
-
-test('a log member of an earlier version shows that the image lacks data tiering', () => {
-  const reasonFor = (spec: object) => {
-    const base = serving({ spec });
-    const member = changed(base, LOG, {});
-    if (member.status === null) throw new Error('the log member is not running');
-    const { maxResidentBytes: _, ...status } = member.status;
-    return outcome(withMember(base, { ...member, status })).reason;
-  };
-  expect([reasonFor(tiered('20Gi')), reasonFor({})]).toEqual(['ImageTooOld', 'Accepted']);
-});

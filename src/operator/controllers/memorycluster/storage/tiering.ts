@@ -2,7 +2,6 @@
 import type { MemoryClusterSpec } from '#api/memorycluster.ts';
 import { LABELS } from '#api/names.ts';
 import { formatBytes, parseQuantity } from '#api/schema/quantity.ts';
-import { truncatedList } from '#api/truncated-list.ts';
 import { type KubeObject, listAt } from '#kube/object.ts';
 import type { MemberStatus } from '#protocol/admin/wire.ts';
 import { addressUnitFor, unitGrowth } from '#protocol/config/address-unit.ts';
@@ -14,7 +13,6 @@ import {
   hasAutomaticSize,
   missingMemory,
   type TieringDecision,
-  type TieringRefusal,
   withNodeTypeCapacity,
 } from '#control/tiering/decide.ts';
 import type { Observed } from '#operator/controllers/memorycluster/observed.ts';
@@ -39,23 +37,6 @@ export function evaluateTiering(
   const appliedBytes = effectiveCapacity(effective) ?? liveCapacity(sets);
   const { spec, refusal } = decideTiering(asked, limitBytes, appliedBytes);
   return { spec, refusal, isSizeAutomatic: hasAutomaticSize({ ...spec, storage: asked.storage }) };
-}
-
-/**
- * Reports an image that lacks data tiering. Its data members exit on the unknown options, but its log members start
- * and report their status.
- */
-export function imageRefusals(
-  { members }: Observed,
-  spec: MemoryClusterSpec,
-): readonly TieringRefusal[] {
-  if (spec.dataTiering === undefined) return [];
-  const names = [...members.values()]
-    .filter(({ status }) => status !== null && status.maxResidentBytes === undefined)
-    .map(({ name }) => name);
-  if (names.length === 0) return [];
-  const message = `the image of ${truncatedList(names)} lacks data tiering, so its data members cannot start; set a newer image`;
-  return [{ reason: 'ImageTooOld', message }];
 }
 
 /**

@@ -180,7 +180,7 @@ function isStable(view: ClusterView, { outdated, stranded }: RolloutPlan): boole
 function isFullyReplicated(shard: ShardView): boolean {
   const { primary, membership, members } = shard;
   if (primary === undefined || membership?.step !== 'settled' || isReshaping(shard)) return false;
-  const { followers = [] } = primary.status;
+  const { followers } = primary.status;
   return followers.filter(({ caughtUp }) => caughtUp).length === members.length - 1;
 }
 

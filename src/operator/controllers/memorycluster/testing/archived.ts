@@ -26,6 +26,7 @@ export function archiverStatus(seconds = 0, more: Partial<ArchiverStatus> = {}):
     shards: [{ name: '0001', state: 'archiving', index: 9, timeMs }],
     base: 'shop/id/base-1.json',
     pauseMigrations: false,
+    missingKeys: [],
     error: null,
     ...more,
   };

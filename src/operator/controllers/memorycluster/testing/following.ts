@@ -44,7 +44,6 @@ export class FollowingCluster {
   cutover: (CutoverResult & { readonly request?: string }) | null = null;
   splitCheck: SplitCheck | null = null;
   seconds = 0;
-  hasOldMembers = false;
   /** The memory of each primary after the cutover check; null if they do not respond. */
   fill: Fill | null = { memoryBytes: 0, maxmemoryBytes: 0 };
   readonly #base = archived(STANDBY_SPEC, serving({ spec: { numShards: 2 } }));
@@ -94,7 +93,7 @@ export class FollowingCluster {
     const cutover = this.cutover && { ...this.cutover, clusterId: CLUSTER_ID, epoch: 1 };
     const members = [...base.members.keys()].map((name) => {
       const following = states.get(name.split('-')[1]) ?? shardState(0);
-      return [name, changed(base, name, this.hasOldMembers ? {} : { following })] as const;
+      return [name, changed(base, name, { following })] as const;
     });
     const fills = new Map(fill && ['0001', '0002'].map((shard) => [shard, fill]));
     return {

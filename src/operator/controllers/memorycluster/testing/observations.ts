@@ -1,5 +1,5 @@
 /** Builds observed states for tests: a cluster at each stage of its life, and helpers that change one aspect of it. */
-import { NEWEST_ENGINE_VERSION } from '#base/engine-version.ts';
+import { UNFORMED } from '#protocol/admin/testing/status.ts';
 import type { BootstrapRecord, MemberStatus, Settings } from '#protocol/admin/wire.ts';
 import type { MemoryClusterStatus } from '#api/memorycluster-status.ts';
 import { ANNOTATIONS, LABELS } from '#api/names.ts';
@@ -58,7 +58,7 @@ export function created(input: ClusterInput = {}): Observed {
   return {
     operator: {
       image: 'holdfast:1',
-      version: '0.1.0',
+      version: '0.3.0',
       clusterDomain: 'cluster.local',
       namespace: 'holdfast-system',
       nodeTypes: {},
@@ -330,35 +330,11 @@ function podOf(observed: Observed, member: Member, zone: string): ObservedPod {
 
 function unformed(member: Member): MemberStatus {
   return {
+    ...UNFORMED,
     member: member.name,
     memberId: `id-${member.name}`,
-    clusterId: '',
     shard: member.shard,
     kind: member.kind,
-    version: '0.1.0',
-    newestEngineVersion: NEWEST_ENGINE_VERSION,
-    formed: false,
-    hasFeed: true,
-    addressUnit: 8,
-    disk: { everFormed: false, healthy: true, freeBytes: 1e9, totalBytes: 2e9 },
-    role: 'unformed',
-    ready: false,
-    term: 0,
-    leader: '',
-    lease: false,
-    commitIndex: 0,
-    appliedIndex: 0,
-    lastIndex: 0,
-    configIndex: 0,
-    voters: [],
-    learners: [],
-    slots: [],
-    settingsRevision: 0,
-    quorum: false,
-    keys: 0,
-    memoryBytes: 0,
-    maxmemoryBytes: 0,
-    maxResidentBytes: 0,
   };
 }
 

@@ -1,4 +1,7 @@
-/** Compares Holdfast versions. A prerelease such as `0.2.0-rc.1` is older than `0.2.0`. */
+/** Compares Holdfast versions. A prerelease such as `1.0.0-rc.1` is older than `1.0.0`. */
+
+/** The oldest version of a member that the other programs work with. */
+export const BASELINE_VERSION = '0.3.0';
 
 /** Returns a negative number if `one` is older than `other`, 0 if they are equal, and a positive number otherwise. */
 export function compareVersions(one: string, other: string): number {
