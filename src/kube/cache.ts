@@ -2,6 +2,8 @@
  * Caches the objects of one kind that a Reflector has seen, by key and by index. The objects are shared and must not be
  * modified. Managed fields are kept only for the operator's field manager, because apply compares them, and for edits
  * of pod templates.
+ *
+ * The cache of client-node 2.0 has no index except the namespace, and keeps the managed fields of all managers.
  */
 import { invariant } from '#base/invariant.ts';
 import { keyOf, fieldAt, type ManagedFields } from './object.ts';

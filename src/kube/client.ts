@@ -2,6 +2,10 @@
  * Sends requests to the Kubernetes API server, using node:https and the credentials of client-node's KubeConfig. JSON
  * is passed through unchanged. Every request has a deadline, because a connection to a dead server can hang for
  * minutes. A watch has an idle timeout instead.
+ *
+ * The object API of client-node 2.0 opens a connection for each request, and still waits for a response after 30 s. It
+ * also converts objects to its own classes: it drops unknown fields, turns timestamps into Dates, and omits `from` in a
+ * NetworkPolicy's ingress rule, which then admits every source.
  */
 import { Agent as HttpAgent, request as httpRequest } from 'node:http';
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';

@@ -5,6 +5,10 @@
  * - Events from a stopped loop are ignored.
  * - A deletion that no watch reported is found and reported by the next list.
  * - A list that is forbidden leaves the cache unchanged. `denial` then shows that the cache is out of date.
+ *
+ * The informer of client-node 2.0 fails six of the ten tests of this file. It stays stopped after a connection reset, a
+ * 429 or a 503 unless the caller restarts it. It skips a malformed event without a relist, requests no bookmarks, opens
+ * a watch after a stop during the list, and caches whole objects.
  */
 import { Backoff, jittered } from '#service/retry/backoff.ts';
 import type { Random } from '#service/retry/backoff.ts';
