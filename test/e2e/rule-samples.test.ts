@@ -4,8 +4,8 @@
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parseManifest } from '#api/schema/parse.ts';
-import { RULE_SAMPLES } from '#api/schema/rule-samples.ts';
-import type { RuleSample, Spec } from '#api/schema/valid-samples.ts';
+import { RULE_SAMPLES } from '#api/schema/testing/rule-samples.ts';
+import type { RuleSample, Spec } from '#api/schema/testing/valid-samples.ts';
 import { API, Namespace } from './cluster.ts';
 import { kubectl } from './shell.ts';
 

@@ -5,8 +5,8 @@ import { API_VERSION, KINDS } from '#api/kinds.ts';
 import type { Kind, MemoryCluster } from '#api/kinds.ts';
 import { describeErrors, parseManifest } from './parse.ts';
 import type { FieldError } from './parse.ts';
-import { RULE_SAMPLES } from './rule-samples.ts';
-import type { RuleSample } from './valid-samples.ts';
+import { RULE_SAMPLES } from './testing/rule-samples.ts';
+import type { RuleSample } from './testing/valid-samples.ts';
 
 function manifest(kind: Kind, spec: unknown, name = 'sample'): object {
   return { apiVersion: API_VERSION, kind, metadata: { name }, spec };

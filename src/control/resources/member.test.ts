@@ -77,7 +77,7 @@ test('the StatefulSet of a data member is exactly that of the golden file', asyn
   const whole = context();
   const inputs = memberInputs(whole, choices());
   const text = JSON.stringify(memberStatefulSet(whole, DATA, inputs), null, 2);
-  await expect(`${text}\n`).toMatchFileSnapshot('member.golden.json');
+  await expect(`${text}\n`).toMatchFileSnapshot('testing/member.golden.json');
 });
 
 test('the claim of a member matches the snapshot', () => {

@@ -152,7 +152,9 @@ test('all Services use the requested IP family policy, and set none by default',
 
 test('the Services are exactly those of the golden file', async () => {
   const made = services(context({ service: { annotations: { a: 'b' } } }));
-  await expect(`${JSON.stringify(made, null, 2)}\n`).toMatchFileSnapshot('services.golden.json');
+  await expect(`${JSON.stringify(made, null, 2)}\n`).toMatchFileSnapshot(
+    'testing/services.golden.json',
+  );
 });
 
 test("a member's Service selects only its pod, ready or not, and the certificate names it", () => {
