@@ -46,7 +46,7 @@ export class Checks {
     if (message.type === 'vote' && !message.leadershipTransfer)
       this.#checkCandidate(node, message.term);
     if (message.type !== 'append') return;
-    const reads = this.#shard.formatLevels.get(message.to) ?? 0;
+    const reads = this.#shard.formatLevels.get(message.to) ?? BASELINE_LEVEL;
     const known = message.entries.every(({ kind }) => levelOf(kind) <= reads);
     rule(known, 'a member is sent only formats that it can read', () => message);
   }

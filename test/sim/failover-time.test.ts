@@ -1,6 +1,6 @@
 /** Tests rule R16 in simulated time: when the first election starts after the primary has failed. */
 import { expect, test } from 'vitest';
-import { ask } from './clients/ask.ts';
+import { ask, pass } from './clients/ask.ts';
 import type { Kind } from './parts/member.ts';
 import { SimShard } from './parts/shard.ts';
 
@@ -10,6 +10,8 @@ function delaysMs(kinds: Kind[], fault: 'crash' | 'freeze') {
   return Array.from({ length: 12 }, (_, seed) => {
     const shard = new SimShard({ seed: seed + 1, kinds, electionTimeoutMs: ELECTION_MS });
     const primary = shard.ready();
+    // Just after the start, the phase of the idle ticks can add a quarter of the timeout.
+    pass(shard, 1000);
     ask(shard, shard.connect(primary), 'SET', 'k', 'v');
     const fromMs = shard.world.nowMs;
     if (fault === 'crash') shard.crash(primary);

@@ -39,10 +39,12 @@ test('a shard logs its slots and the baseline level before it serves, even while
   const shard = new SimShard({ seed: 60 });
   const [, , log] = shard.members;
   shard.crash(log);
+  shard.formatLevels.delete(log.id);
   const isServing = ({ member }: SimMember): boolean => member?.state === 'primary';
   expect(shard.world.runUntilDone(() => shard.members.some(isServing), 10_000)).toBe(true);
   const member = shard.members.find(isServing)?.member;
   expect([member?.formatLevel, member?.ownership.logged]).toEqual([BASELINE_LEVEL, true]);
+  shard.formatLevels.set(log.id, FORMAT_LEVEL);
   shard.start(log);
   pass(shard, 3000);
   expect(levels(shard)).toEqual([FORMAT_LEVEL, FORMAT_LEVEL, FORMAT_LEVEL]);

@@ -14,7 +14,6 @@ const SHARD = 'namespace, memorycluster, shard';
 /**
  * Returns PromQL for the state of each shard that `labels` selects. A primary counts for one minute, because the two
  * members of a switchover are scraped at different times. If no member can be scraped, the operator's metric is used.
- * Members of an older version do not export voter counts.
  */
 export function shardStates(labels: string): string {
   const leases = `max by (${SHARD}) (max_over_time(holdfast_lease_valid{${labels}}[1m]))`;

@@ -22,18 +22,9 @@ import type {
 } from '#protocol/admin/wire.ts';
 import type { DemoteRequest, PromoteRequest, StopRequest } from '#storage/following/state.ts';
 
-type Occasional =
-  | 'hasTokenTrust'
-  | 'captures'
-  | 'isAsync'
-  | 'hasFeed'
-  | 'neededKeys'
-  | 'addressUnit'
-  | 'isStopping'
-  | 'following'
-  | 'lastFailover';
+type Occasional = 'isStopping' | 'lastFailover';
 
-/** This release reports the fields that earlier ones omit. Continuously changing numbers are in the metrics instead. */
+/** This release also reports the fields that 0.3.0 omits. Continuously changing numbers are in the metrics instead. */
 export type MemberStatus = Required<Omit<AnyStatus, Occasional>> & Pick<AnyStatus, Occasional>;
 
 /** The query of GET /v1/log. */
