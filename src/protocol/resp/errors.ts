@@ -335,8 +335,8 @@ export const ERRORS = {
   noMemoryToProxy:
     'ERR max number of clients reached: this replica has no memory for another proxied connection; connect to the primary',
   /** Redis has no such limit. Here, the logged effect of each pending entry repeats the names of its group and consumer. */
-  tooManyForKey:
-    'ERR key length multiplied by element count exceeds client-query-buffer-limit; split the command',
+  tooManyForGroup:
+    'ERR group name length multiplied by ID count exceeds the limit for one write; split the command',
   outOfMemory: MAXMEMORY_ERROR,
   /** Uses the OOM prefix, which clients already treat as "no more writes for now". */
   diskFull: withCause(

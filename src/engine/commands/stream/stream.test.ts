@@ -134,7 +134,7 @@ test('W9: with a long group name, commands change fewer pending entries per call
   const claimed = call('XAUTOCLAIM', 's', group, 'd', '0', '0');
   expect([count(claimed), claimed.includes('23-0')]).toEqual([22, true]);
   const ids = Array.from({ length: 40 }, (_, i) => `${i + 1}-0`);
-  expect(call('XACK', 's', group, ...ids)).toMatch(/^-ERR key length multiplied/);
+  expect(call('XACK', 's', group, ...ids)).toMatch(/^-ERR group name length multiplied/);
   expect(call('XACK', 's', group, ...ids.slice(20))).toBe(':20\r\n');
 });
 

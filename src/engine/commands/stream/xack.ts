@@ -22,7 +22,7 @@ function run(context: CommandContext): void {
   // The effects exceed the request only by the repeated name of the group.
   const isSmall = args.length(2) * args.count <= context.session.limits.writeBytes;
   if (!isSmall && args.count - 3 > maxPendingChanges(context, 2)) {
-    reply.limitError(ERRORS.tooManyForKey);
+    reply.limitError(ERRORS.tooManyForGroup);
     return;
   }
   const { bytes } = args;

@@ -79,7 +79,7 @@ function run(context: CommandContext): void {
   // `holdfast copy` recreates a released entry with FORCE.
   if (!options.force && !mayNameConsumer(context, 3)) return;
   if (idsEnd - 5 > maxPendingChanges(context, 2)) {
-    reply.limitError(ERRORS.tooManyForKey);
+    reply.limitError(ERRORS.tooManyForGroup);
     return;
   }
   if (!mayGrow(context)) return;
