@@ -320,11 +320,12 @@ describe.skipIf(cgroups === null)('under a memory limit', () => {
       await untilInputStops();
     });
 
-    test(`x${scale} 20 clients that never finish a large request are closed`, async () => {
+    test(`x${scale} 20 clients that never finish a large request are refused or closed`, async () => {
       const { client: port } = await portsOf('primary');
       const request = encode('SET', 'k', Buffer.alloc(30 * MIB)).subarray(0, -10);
       await sendWithoutReading(20 * scale, () => logIn(port), request);
-      await untilInputStops();
+      // The member reads and discards each refused request, up to 6 GB in total.
+      await untilInputStops({ timeout: 120_000 });
     });
 
     test(`x${scale} 20 subscribers that never read are closed`, async () => {

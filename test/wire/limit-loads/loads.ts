@@ -261,7 +261,7 @@ export const ROWS_WITHOUT_LOAD = [
   'A [login token]',
   'Duration of a TLS handshake',
   'Time that a command waits for a shard',
-  'Time that a replica serves reads',
+  'Age of the data that a replica serves',
   'Run time of one command',
   'Period of uncommitted writes',
 ];
