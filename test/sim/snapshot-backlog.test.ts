@@ -75,10 +75,10 @@ test('the scan of one large element completes although memory is short', () => {
 });
 
 test.each([
-  ['is finished after 3 s', 3000, 'OK'],
+  ['is finished after 30 s', 30_000, 'OK'],
   [
     'never finishes',
-    20_000,
+    70_000,
     expect.objectContaining({ line: expect.stringMatching(/^OOM .*disks/) }),
   ],
 ])('a write waits for disk space during a snapshot that %s', (_, durationMs, reply) => {
@@ -96,7 +96,7 @@ test.each([
   expect(writer.replies).toEqual(['OK']);
   expect(ask(shard, other, 'GET', 'k')).toBe('old');
   expect(ask(shard, other, 'DEL', 'k')).toBe(1);
-  pass(shard, Math.min(durationMs, 15_000) - 2000);
+  pass(shard, Math.min(durationMs, 60_000) - 2000);
   for (const { disk } of shard.members) disk.freeBytes = disk.totalBytes;
   pass(shard, 200);
   expect(writer.replies).toEqual(['OK', reply]);

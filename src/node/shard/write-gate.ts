@@ -20,8 +20,10 @@ import { LossBound } from './replication/loss-bound.ts';
 import { PARK } from './slots/routes.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
 
-/** Writes wait at most this long for a snapshot to free disk space. The log that it replaces can stay for 10 s more. */
-const MAX_DISK_WAIT_MS = 15_000;
+/** Writes wait at most this long for a snapshot to free disk space. */
+const MAX_DISK_WAIT_MS = 60_000;
+/** A member keeps the log that a snapshot replaces for 10 s after another member has read the older snapshot. */
+const LOG_RELEASE_MS = 15_000;
 
 export interface GateMember {
   readonly state: ServingState;
@@ -30,7 +32,10 @@ export interface GateMember {
   readonly keyspace: Keyspace;
   readonly batches: Batches;
   readonly tiering: { readonly delaysWrites: boolean } | null;
-  readonly snapshots: Pick<Snapshots, 'isBacklogged' | 'lastMadeMs' | 'madeCount' | 'making'>;
+  readonly snapshots: Pick<
+    Snapshots,
+    'isBacklogged' | 'lastMadeMs' | 'lastTookMs' | 'madeCount' | 'making'
+  >;
   readonly checkpointIsDue: boolean;
   readonly raft: { majorityFreeBytes(): number };
   readonly slotMigration: { readonly migrations: Migrations };
@@ -207,7 +212,9 @@ export class WriteGate implements WriteRules {
   get #isCompactingLog(): boolean {
     const { checkpointIsDue, snapshots } = this.#member;
     if (checkpointIsDue || snapshots.making) return true;
-    return snapshots.madeCount > 0 && this.#host.turnMs - snapshots.lastMadeMs < MAX_DISK_WAIT_MS;
+    // The other members may need as long again to write or fetch their files.
+    const doneMs = snapshots.lastMadeMs + snapshots.lastTookMs + LOG_RELEASE_MS;
+    return snapshots.madeCount > 0 && this.#host.turnMs < doneMs;
   }
 
   #has(blocker: Blocker, nowMs: number): boolean {
