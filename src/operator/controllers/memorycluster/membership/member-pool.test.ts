@@ -70,13 +70,18 @@ test.each([
   [{ formed: true, damage: null }, true],
   [{ formed: true, damage: { code: 'LOG_VERSION' } }, undefined],
   [{ formed: false }, undefined],
-])('a member of 0.2.0 has no status, and counts as too old only with data: %j', async (fields, isTooOld) => {
-  respond = (response) =>
-    void response.end(JSON.stringify({ member: 'm', memberId: 'id', version: '0.2.0', ...fields }));
-  const [polled] = await pool.poll(CLUSTER, MEMBERS.slice(0, 1), ignore);
-  expect([polled.status, polled.error, polled.isTooOld]).toEqual([
-    null,
-    'm runs version 0.2.0; upgrade to 0.3.0 first',
-    isTooOld,
-  ]);
-});
+])(
+  'a member of 0.2.0 has no status, and counts as too old only with data: %j',
+  async (fields, isTooOld) => {
+    respond = (response) =>
+      void response.end(
+        JSON.stringify({ member: 'm', memberId: 'id', version: '0.2.0', ...fields }),
+      );
+    const [polled] = await pool.poll(CLUSTER, MEMBERS.slice(0, 1), ignore);
+    expect([polled.status, polled.error, polled.isTooOld]).toEqual([
+      null,
+      'm runs version 0.2.0; upgrade to 0.3.0 first',
+      isTooOld,
+    ]);
+  },
+);
