@@ -165,6 +165,23 @@ describe.each(AVAILABLE_PATHS)('the %s transport', (path) => {
       expect((await all).equals(Buffer.concat(expected))).toBe(true);
     });
 
+    test.each(path === 'native' ? [path] : [])(
+      'a %s stream keeps its bytes in order while its kernel buffers are limited and released',
+      async () => {
+        const { stream, peer } = await pair(settings, options);
+        peer.pause();
+        stream.limitBuffers?.(16 * 1024);
+        stream.write(pattern(MIB), 0, MIB);
+        // The reader's own buffers take some bytes too.
+        expect(stream.pendingBytes).toBeGreaterThan(MIB / 2);
+        const all = readAll(peer);
+        await expect.poll(() => stream.pendingBytes).toBeLessThan(MIB / 2);
+        stream.limitBuffers?.(0);
+        stream.end();
+        expect((await all).equals(pattern(MIB))).toBe(true);
+      },
+    );
+
     test('input that arrives during a pause is delivered afterwards, followed by its end', async () => {
       const { own, stream, peer } = await pair(settings, options);
       stream.pause();
