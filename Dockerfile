@@ -2,7 +2,6 @@
 FROM node:26-bookworm-slim AS packages
 WORKDIR /holdfast
 COPY package.json package-lock.json ./
-# The base image has Node, so omit the optional packages that install it.
 # Source maps and type declarations are never loaded, and make up about half of the packages.
 RUN npm ci --omit=dev --omit=optional --no-audit --no-fund \
     && find node_modules -type f \( -name '*.map' -o -name '*.d.ts' -o -name '*.d.[cm]ts' \) -delete

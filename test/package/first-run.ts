@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, vi } from 'vitest';
 import { lineOf } from '../docs/excerpts.ts';
-import { Machine, type Versions } from './machine.ts';
+import { Machine, OLDEST } from './machine.ts';
 
 export const MINUTES = 60_000;
 
@@ -13,12 +13,12 @@ export interface Clone {
 }
 
 /** Clones this checkout on a new machine, which is removed after the test. */
-export async function freshClone(versions: Versions): Promise<Clone> {
+export async function freshClone(): Promise<Clone> {
   const machine = new Machine();
   onTestFinished(() => machine.remove(), 5 * MINUTES);
-  await machine.prepare(versions);
+  await machine.prepare();
   const found = await machine.run(machine.folder, 'node --version && npm --version');
-  expect(found).toBe(`v${versions.node}\n${versions.npm}\n`);
+  expect(found).toBe(`v${OLDEST.node}\n${OLDEST.npm}\n`);
   await machine.run(machine.folder, "git clone --quiet repository 'my clone'");
   return { machine, folder: join(machine.folder, 'my clone') };
 }

@@ -1,5 +1,5 @@
 /**
- * Installs and runs the npm package as a user of Node 18 would. Takes minutes and 2 GB of disk, because npm installs
+ * Installs and runs the npm package with the oldest supported Node. Takes minutes and 2 GB of disk, because npm installs
  * the build dependencies when it installs from a Git repository.
  */
 import { existsSync, readdirSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { choosePorts } from '#local/ports.ts';
 import manifest from '../../package.json' with { type: 'json' };
 import { lineOf, withReal } from '../docs/excerpts.ts';
-import { Machine, nodePackage } from './machine.ts';
+import { Machine } from './machine.ts';
 
 const MINUTES = 60_000;
 
@@ -23,7 +23,7 @@ let packed: Packed;
 
 beforeAll(async () => {
   machine = new Machine();
-  await machine.prepare({ node: '18.20.8', npm: '10.8.2' });
+  await machine.prepare();
   await machine.cacheWasm();
   machine.env['npm_config_prefer_offline'] = 'true';
   // As in a fresh clone, nothing is installed yet.
@@ -68,21 +68,12 @@ test('the package runs a cluster from a project folder, installed from a tarball
     packages.match(/:(?:request|jsonpath-plus|@kubernetes\/client-node)@\d+/g)?.sort(),
   ).toEqual([':@kubernetes/client-node@2']);
 
-  // Every program loads, and the tour passes, on the oldest Node that the package declares.
-  const oldest = join(folder, 'oldest');
-  const version = manifest.engines.node.replace('>=', '');
-  await paste(`npm install --prefix '${oldest}' ${nodePackage(version).spec}`);
-  const withOldest = (line: string): Promise<string> =>
-    paste(`PATH='${oldest}/node_modules/.bin':$PATH; ${line}`);
-  expect(await withOldest('node --version')).toBe(`v${version}\n`);
-  expect(await withOldest(`node '${installed}/dist/operator/main.js' --version`)).toContain(
+  // The other programs load too.
+  expect(await paste(`node '${installed}/dist/operator/main.js' --version`)).toContain(
     manifest.version,
   );
-  expect(await withOldest(`node '${installed}/dist/backup/main.js' 2>&1 || true`)).toMatch(
+  expect(await paste(`node '${installed}/dist/backup/main.js' 2>&1 || true`)).toMatch(
     /^missing argument/,
-  );
-  expect(await withOldest(`'${installed}/bin/holdfast' quickstart --once`)).toContain(
-    'still there',
   );
 
   const install = lineOf('docs/how-to/local-mode.md', 'npm install git+');

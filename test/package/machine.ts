@@ -1,15 +1,16 @@
 /**
- * Imitates another person's machine: a given Node and npm, an empty home, only basic programs on PATH, and no root.
+ * Imitates another person's machine: the oldest supported Node, an empty home, only basic programs on PATH, and no root.
  * It has a Git repository with the files of this checkout, including uncommitted changes.
  */
 import { type ChildProcessWithoutNullStreams, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, mkdtempSync } from 'node:fs';
-import { realpathSync, symlinkSync, writeFileSync } from 'node:fs';
+import { realpathSync, symlinkSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { promisify, stripVTControlCharacters } from 'node:util';
+import manifest from '../../package.json' with { type: 'json' };
 import { cachedPath, pathOf, PROGRAMS, readSums } from '../../tools/build/wasm/programs.ts';
 import { REPOSITORY_FILES, ROOT } from '../tiers/test-files.ts';
 
@@ -27,11 +28,6 @@ const PROGRAM_NAMES =
 const NETWORK_SETTINGS =
   /^(?:npm_config_(?:registry|cafile|proxy|https_proxy|noproxy)|(?:https?|no)_proxy|NODE_EXTRA_CA_CERTS|SSL_CERT_(?:FILE|DIR)|HOLDFAST_REDIS_SOURCE)$/i;
 
-export interface Versions {
-  readonly node: string;
-  readonly npm: string;
-}
-
 export interface Command {
   /** Standard output and standard error so far, without colors. */
   readonly output: () => string;
@@ -42,12 +38,8 @@ export interface Command {
   readonly signal: (name: NodeJS.Signals) => void;
 }
 
-/** The npm package that contains this version of Node for this platform. */
-export function nodePackage(version: string): { readonly name: string; readonly spec: string } {
-  const platform = `${process.platform}-${process.arch}`;
-  const name = platform === 'darwin-arm64' ? `node-bin-${platform}` : `node-${platform}`;
-  return { name, spec: `${name}@${version}` };
-}
+/** The oldest Node that the package declares, and the npm that it ships. */
+export const OLDEST = { node: manifest.engines.node.replace('>=', ''), npm: '11.12.1' };
 
 export class Machine {
   readonly folder = realpathSync(mkdtempSync(join(tmpdir(), 'holdfast-machine-')));
@@ -65,11 +57,11 @@ export class Machine {
   };
   readonly #running = new Set<Command>();
 
-  async prepare(versions: Versions): Promise<void> {
+  async prepare(): Promise<void> {
     for (const name of ['bin', 'home', 'private']) mkdirSync(join(this.folder, name));
     symlinkSync('private', this.temporary);
     this.#linkPrograms();
-    await this.#installNode(versions);
+    await this.#installNode();
     for (const file of REPOSITORY_FILES) cpSync(join(ROOT, file), join(this.repository, file));
     await this.#giveToUser();
     const author = '-c user.name=test -c user.email=test@localhost';
@@ -119,18 +111,21 @@ export class Machine {
     }
   }
 
-  async #installNode({ node, npm }: Versions): Promise<void> {
+  async #installNode(): Promise<void> {
     const prefix = join(this.folder, 'system');
-    const { name, spec } = nodePackage(node);
+    const platform = `${process.platform}-${process.arch}`;
+    const name = platform === 'darwin-arm64' ? `node-bin-${platform}` : `node-${platform}`;
     const options = ['--no-audit', '--no-fund', '--prefer-offline', `--prefix=${prefix}`];
-    await promisify(execFile)('npm', ['install', ...options, spec, `npm@${npm}`]);
+    await promisify(execFile)('npm', [
+      'install',
+      ...options,
+      `${name}@${OLDEST.node}`,
+      `npm@${OLDEST.npm}`,
+    ]);
     symlinkSync(join(prefix, 'node_modules', name, 'bin/node'), join(this.folder, 'bin/node'));
-    // The npm of Debian and Ubuntu finds its modules only under their own Node.
     for (const program of ['npm', 'npx']) {
-      const script = `#!/usr/bin/env node
-        if (process.versions.node !== '${node}') throw new Error("the system's npm needs the system's Node");
-        require(${JSON.stringify(join(prefix, `node_modules/npm/bin/${program}-cli.js`))});`;
-      writeFileSync(join(this.folder, 'bin', program), script, { mode: 0o755 });
+      const script = join(prefix, `node_modules/npm/bin/${program}-cli.js`);
+      symlinkSync(script, join(this.folder, 'bin', program));
     }
   }
 

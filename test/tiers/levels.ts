@@ -214,7 +214,7 @@ function nightlyRun(seed: number): Level {
       ),
       withSpills('conformance', npmRun('test:only', 'test/conformance')),
       system('aws', ...testsIn('test/aws')),
-      system('first-run', ...filesIn('package', 'first-run', 'first-run-matrix')),
+      system('first-run', ...filesIn('package', 'first-run', 'first-run-lua')),
       system('installation', ...testsIn('test/package')),
       system('programs', '**'),
       kubernetes('features', E2E_IN_OWN_NAMESPACE),

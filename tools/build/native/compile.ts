@@ -34,12 +34,10 @@ export function sourceFiles(): string[] {
 
 /** The options that a compiler or a linter needs to read the sources. Throws if Node's headers are missing. */
 export function languageOptions(): string[] {
-  const candidates = [
-    join(process.execPath, '../../include/node'),
-    join(ROOT, `node_modules/node-linux-${process.arch}/include/node`),
-  ];
-  const headers = candidates.find((folder) => existsSync(join(folder, 'node_api.h')));
-  if (headers === undefined) throw new Error(`Node's headers are not in ${candidates[0]}`);
+  // Node's own builds have the headers beside the program. Some distributions put them into a separate package.
+  const headers = join(process.execPath, '../../include/node');
+  if (!existsSync(join(headers, 'node_api.h')))
+    throw new Error(`Node's headers are not in ${headers}; install Node's development package`);
   // C23, by the name that Debian 12's GCC, which builds the image, also accepts.
   return ['-std=gnu2x', '-D_GNU_SOURCE', '-isystem', headers];
 }

@@ -5,5 +5,7 @@ RUN apt-get update -qq \
  && package=node-linux-$(node -p process.arch) \
  && npm install --prefix /tmp/node --cache /tmp/node/cache --ignore-scripts --no-audit --no-fund "$package@26" \
  && mv "/tmp/node/node_modules/$package/bin/node" /usr/local/bin/node \
+ && rm -rf /usr/local/include/node \
+ && mv "/tmp/node/node_modules/$package/include/node" /usr/local/include/node \
  && rm -rf /tmp/node /var/lib/apt/lists/* \
  && node --version | grep '^v26\.'
