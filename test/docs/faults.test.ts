@@ -140,7 +140,11 @@ const FAULTS: readonly (readonly [string, Observed])[] = [
     'A password is invalid, or its Secret is missing',
     {
       ...base,
-      acl: { state: 'found', name: 'staff', users: [{ name: 'app', uid: 'u', setting: null }] },
+      acl: {
+        state: 'found',
+        name: 'staff',
+        users: [{ name: 'app', uid: 'u', setting: null, hasFault: true }],
+      },
     },
   ],
   ['The certificate in `tls.secretName` has expired', withOldCertificate()],
