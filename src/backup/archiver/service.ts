@@ -62,7 +62,6 @@ export class ArchiverService {
       shards: shards.map(({ name }) => ({ name, state: 'starting', index: 0, timeMs: 0 })),
       base: '',
       pauseMigrations: false,
-      missingKeys: [],
       error,
     };
   }

@@ -74,7 +74,7 @@ function statusOf({ windows, gaps, lagMs, base }: ArchiverStatus, now: string): 
 }
 
 function conditionOf(
-  { error, gaps, windows, lagMs, missingKeys }: ArchiverStatus,
+  { error, gaps, windows, lagMs, missingKeys = [] }: ArchiverStatus,
   { intervalSeconds }: PointInTimeRecovery,
 ): ArchiveCondition {
   const isLagging = lagMs > intervalSeconds * 1000 + TOLERATED_LAG_MS;

@@ -81,8 +81,8 @@ export interface ArchiverStatus {
   readonly base: string;
   /** True while a base backup waits for its checkpoints. Slots must not migrate meanwhile. */
   readonly pauseMigrations: boolean;
-  /** The IDs of the keys that parts of the archive need, but that the key file lacks. */
-  readonly missingKeys: readonly string[];
+  /** The IDs of the keys that the archive needs, but that the key file lacks. Absent until archiving starts. */
+  readonly missingKeys?: readonly string[];
   /** Present once the switchover records of `promotion` have been read. */
   readonly splitCheck?: SplitCheck;
   /** The error that currently prevents archiving or a base backup. */
