@@ -40,9 +40,9 @@ export const FUZZ_MUTANTS: readonly Mutant[] = [
       {
         // This affects only EXEC, so that the fuzzer has to find the combination with a script.
         file: 'src/node/session/admission/client.ts',
-        find: 'runner.run(session, entry, args);',
+        find: 'start(session, host, entry, args);',
         replace:
-          '{ host.keyspace.admitted.slot = entry.isExec ? slot : -1; runner.run(session, entry, args); host.keyspace.admitted.slot = -1; }',
+          '{ host.keyspace.admitted.slot = entry.isExec ? slot : -1; start(session, host, entry, args); host.keyspace.admitted.slot = -1; }',
       },
     ],
   },
