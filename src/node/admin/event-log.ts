@@ -56,7 +56,7 @@ export function logMemberEvents(log: Logger): MemberEvents {
     clientsEvicted: (count) =>
       log.warn(
         { count },
-        'closed clients whose buffers filled the client memory; read replies sooner or give the member more memory',
+        'closed clients whose buffers filled the client memory; read replies and finish requests sooner, or give the member more memory',
       ),
     outdated: () =>
       log.error('the shard was recovered without this member; restarting with an empty disk'),

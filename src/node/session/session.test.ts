@@ -139,7 +139,7 @@ test('W9: an overloaded host stops input, and buffered commands run later', () =
 test('W9: a client that does not read its replies runs no commands, and its input is bounded', () => {
   const host = new TestHost();
   const unsentBytes = host.limits.pendingReplyBytes + 1;
-  host.serving.budget = { ...host.serving.budget, clientBytes: unsentBytes + 1_000_000 };
+  host.serving.budget = { ...host.serving.budget, clientBytes: 2 * (unsentBytes + 1_000_000) };
   host.serving.clientMemory.refresh();
   const client = host.connect();
   client.connection.bufferedBytes = unsentBytes;

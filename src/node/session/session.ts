@@ -464,6 +464,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
       }
       if (decoded === 'skipped') refuse(this, host, null, decoder.skipError);
       else admit(this, host, decoder.args);
+      if (!this.parked) this.memory.waitedMs = 0;
     }
     this.#consuming = false;
     if (this.#lastHeld) this.endInput();
@@ -497,6 +498,7 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
     }
     admitKnown(this, this.host, entry, args);
     if (!this.input.stopped) this.host.waits.delete(this);
+    if (!this.parked) this.memory.waitedMs = 0;
   }
 
   /** The host has not resumed the parked command yet. */
@@ -510,9 +512,9 @@ export class Session extends ClientState<SessionHost> implements SessionPort, Me
   }
 
   #mustStop(): boolean {
-    if (this.host.overloaded || this.memory.waitIfOver()) return true;
     const unsent = this.pendingBytes + this.connection.bufferedBytes;
-    return unsent > this.#maxUnsentBytes;
+    // A connection that waits for its own reader does not wait for client memory yet.
+    return this.host.overloaded || unsent > this.#maxUnsentBytes || this.memory.waitIfOver();
   }
 
   get #maxUnsentBytes(): number {

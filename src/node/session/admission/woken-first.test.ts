@@ -4,6 +4,7 @@ import { Prng } from '#base/prng.ts';
 import { SEED } from '#base/testing/seeds.ts';
 import { EVICTION_POLICIES } from '#storage/keyspace/memory/eviction.ts';
 import { MAX_SERVED_PER_TURN } from '#node/session/blocking/wait-queues.ts';
+import { pass } from '#node/session/testing/client-memory.ts';
 import { request, type TestClient, TestHost } from '#node/session/testing/host.ts';
 
 const KIB = 1024;
@@ -133,6 +134,17 @@ test('all writes wait, and run in order when the woken clients have left', () =>
   for (const { handler } of readers) handler.closed();
   host.turn();
   expect([first.connection.take(), second.connection.take()]).toEqual(['+OK\r\n', ':1\r\n']);
+});
+
+test('woken clients that never read delay a write by one timeout', () => {
+  const { host, readers } = overloadedByReaders();
+  const writer = host.connect();
+  pipeline(writer, 'INCR n');
+  pass(host, 4500, () => {
+    for (const { connection, session } of readers)
+      if (connection.state === 'destroyed') session.closed();
+  });
+  expect(writer.connection.take()).toBe(':1\r\n');
 });
 
 test.for(['client memory', 'CLIENT PAUSE'])(

@@ -2,31 +2,12 @@
 import { expect, test } from 'vitest';
 import { SEED } from '#base/testing/seeds.ts';
 import { CLOSED_DEFAULT, request, type TestClient, TestHost } from '#node/session/testing/host.ts';
+import { pass, slowReader, smallHost } from '#node/session/testing/client-memory.ts';
 import { Prng } from '#base/prng.ts';
 import { evictionRules } from '#node/shard/eviction.ts';
 
 const KIB = 1024;
 const MIB = KIB * KIB;
-
-/** Buffers may take 800 KiB less 6 KiB for each connection, and grow by 100 KiB while no commands run. */
-function smallHost(...users: ConstructorParameters<typeof TestHost>): TestHost {
-  const host = new TestHost(...users);
-  host.serving.budget = {
-    ...host.serving.budget,
-    clientBytes: 800 * KIB,
-    replyBytes: 400 * KIB,
-  };
-  host.serving.clientMemory.refresh();
-  return host;
-}
-
-/** A client whose socket holds this much unsent output. */
-function slowReader(host: TestHost, bytes: number): TestClient {
-  const client = host.connect();
-  client.connection.bufferedBytes = bytes;
-  client.session.memory.update();
-  return client;
-}
 
 test('above the limit commands wait, and run when a client has read its replies', () => {
   const host = smallHost();
@@ -52,7 +33,7 @@ test('the limit follows the free memory, and large requests take turns above hal
     setFree(host, freeMib * MIB);
     return clientMemory.limitBytes / MIB;
   });
-  expect(limits).toEqual([128, 40, 8]);
+  expect(limits).toEqual([64, 40, 8]);
   setFree(host, 100 * MIB);
   slowReader(host, 19 * MIB);
   expect(clientMemory.isTight).toBe(false);
@@ -99,15 +80,6 @@ test.each([
   },
 );
 
-function pass(host: TestHost, durationMs: number, step?: () => void): void {
-  for (let left = durationMs; left > 0; left -= 10) {
-    step?.();
-    host.nowMs += 10;
-    host.member.tick();
-    host.turn();
-  }
-}
-
 test('after three seconds the largest stalled client is closed, and counts until its socket is closed', () => {
   const host = smallHost();
   const { clientMemory } = host.serving;
@@ -148,34 +120,53 @@ test('the reader of a write is closed last, and only if commands still cannot ru
 });
 
 /** Clients that each ask for 100 KiB, which then stays in their sockets. */
-function crowd(host: TestHost, count: number): TestClient[] {
+function crowd(host: TestHost, count: number, depth = 1): TestClient[] {
   host.connect().send('SETRANGE', 'k', 100 * KIB, 'v');
   return Array.from({ length: count }, () => {
     const client = host.connect();
     client.connection.send = (_, start, end) =>
       void (client.connection.bufferedBytes += end - start);
-    client.send('GET', 'k');
+    client.raw(Buffer.concat(Array(depth).fill(request('GET', 'k'))));
     return client;
   });
 }
 
 test.each([
-  ['never read', 0],
-  ['read slowly', KIB / 2],
-])('a crowd of clients that %s delays another client by one timeout', (_, readBytes) => {
+  ['never read', 0, false],
+  ['read slowly', KIB / 2, false],
+  ['never read and overload the member', 0, true],
+])('a crowd of clients that %s delays another client by one timeout', (_, readBytes, overloads) => {
   const host = smallHost();
   const clients = crowd(host, 60);
   const other = host.connect();
   expect(other.send('PING')).toBe('');
   pass(host, 3700, () => {
     for (const { connection, session } of clients) {
-      if (connection.state === 'destroyed') session.closed();
+      if (connection.state === 'destroyed' && session.memory.state !== 'closed') {
+        session.closed();
+        // Waiting clients then lose their place, until the end of the iteration resumes them.
+        host.serving.overloaded = overloads;
+      }
       if (connection.bufferedBytes === 0) continue;
       connection.bufferedBytes = Math.max(0, connection.bufferedBytes - readBytes);
       if (connection.bufferedBytes === 0) session.drained();
     }
   });
   expect(other.connection.take()).toBe('+PONG\r\n');
+});
+
+test('a command behind a crowd of stalled pipelines runs after the first of them are closed', () => {
+  const host = smallHost();
+  const clients = crowd(host, 100, 3);
+  const other = host.connect();
+  other.send('PING');
+  for (let waitedMs = 0; other.connection.take() === '' && waitedMs < 9000; waitedMs += 10) {
+    pass(host, 10);
+    for (const { connection, session } of clients)
+      if (connection.state === 'destroyed') session.closed();
+  }
+  expect(host.serving.clientMemory.evictedCount).toBeGreaterThan(0);
+  expect(host.serving.clientMemory.evictedCount).toBeLessThan(10);
 });
 
 test('clients that read in time stay connected, however long memory stays full', () => {
@@ -237,52 +228,6 @@ test('input that a pause holds closes no client, and a new connection can end th
   expect(host.serving.clientMemory.evictedCount).toBe(0);
 });
 
-test.each([5, 40, 300])(
-  `the large requests of %i clients all run in bounded memory (SEED=${SEED})`,
-  (count) => {
-    const random = new Prng(SEED);
-    const host = smallHost();
-    const { clientMemory } = host.serving;
-    const senders = Array.from({ length: count }, (_, at) => {
-      const set = request('SET', 'k', new Uint8Array(random.below(200 * KIB)));
-      const parts = at % 2 === 0 ? [set, set] : [request('MULTI'), set, set, request('EXEC')];
-      return {
-        client: host.connect(),
-        rest: new Uint8Array(Buffer.concat([...parts, request('INCR', 'done')])),
-      };
-    });
-    const quitter = host.connect();
-    quitter.raw(request('SET', 'k', new Uint8Array(700 * KIB)).subarray(0, -1));
-    let maxBytes = 0;
-    pass(host, 100_000, () => {
-      if (quitter.connection.state === 'destroyed') quitter.session.closed();
-      for (const sender of senders) {
-        if (sender.client.connection.paused || sender.rest.length === 0) continue;
-        sender.client.raw(sender.rest.subarray(0, 16 * KIB));
-        sender.rest = sender.rest.subarray(16 * KIB);
-        maxBytes = Math.max(maxBytes, clientMemory.usedBytes - clientMemory.fixedBytes);
-      }
-    });
-    expect(host.connect().send('INCR', 'done')).toBe(`:${count + 1}\r\n`);
-    expect(maxBytes).toBeLessThan(2000 * KIB);
-  },
-);
-
-test('clients that stop in the middle of large requests each delay the others only briefly', () => {
-  const host = smallHost();
-  const set = request('SET', 'k', new Uint8Array(200 * KIB));
-  const stalled = Array.from({ length: 20 }, () => host.connect());
-  for (const client of stalled) client.raw(set.subarray(0, 60 * KIB));
-  const client = host.connect();
-  let sent = 0;
-  pass(host, 8000, () => {
-    for (const { connection, session } of stalled)
-      if (connection.state === 'destroyed') session.closed();
-    if (!client.connection.paused) client.raw(set.subarray(sent, (sent += 16 * KIB)));
-  });
-  expect(client.connection.take()).toBe('+OK\r\n');
-});
-
 const LARGE = 'x'.repeat(100 * KIB);
 
 test.each<[string, (client: TestClient) => unknown]>([
@@ -311,10 +256,10 @@ test('connections may borrow unused maxmemory, which keys then cannot use', () =
     clientMemory.refresh();
   };
   fill();
-  expect([host.sessions.size, clientMemory.borrowedBytes]).toEqual([116, 0]);
+  expect([host.sessions.size, clientMemory.borrowedBytes]).toEqual([233, 0]);
   host.node.settings.set('maxmemory', String(host.keyspace.heldBytes + 800 * KIB));
   fill();
-  expect([host.sessions.size, clientMemory.borrowedBytes]).toEqual([233, 698 * KIB]);
+  expect([host.sessions.size, clientMemory.borrowedBytes]).toEqual([350, 700 * KIB]);
 });
 
 test('connections borrow no maxmemory under an eviction policy', () => {

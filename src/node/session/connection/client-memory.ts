@@ -14,7 +14,7 @@
  */
 import { MIN_SOCKET_BYTES } from '#protocol/config/budget.ts';
 import { type Holdup, MemoryShare, type MemoryUser, UNCOUNTED_BYTES } from './memory-share.ts';
-import { RequestQueue } from './request-queue.ts';
+import { RequestQueue, TURN_MS } from './request-queue.ts';
 import type { Waits } from './waits.ts';
 
 const MIB = 1024 * 1024;
@@ -97,6 +97,8 @@ export class ClientMemory {
   /** The size of the buffers when commands last paused. */
   #overAtBytes = 0;
   #checkedAtMs = 0;
+  /** A connection was closed since waiting commands last continued. */
+  #hasClosed = false;
   /** How long commands have paused. After the timeout, only a check resets it, so that a series of stalled clients waits once. */
   #overMs = 0;
 
@@ -187,6 +189,7 @@ export class ClientMemory {
     const fixedBytes = this.#fixedBytes + sharedBytes;
     this.#marginBytes = clientBytes * BUFFER_SHARE;
     this.#bufferLimitBytes = Math.min(
+      clientBytes / 2 + unusedBytes,
       Math.max(this.#marginBytes, clientBytes + unusedBytes - fixedBytes),
       Math.max(MIN_BUFFER_BYTES, (this.#bufferBytes + this.#unclaimedBytes) / BUFFER_COPIES),
     );
@@ -224,6 +227,8 @@ export class ClientMemory {
     this.refresh();
     const hasRoom = this.mayGrowBy(0);
     this.#overMs = this.isOver ? this.#overMs + elapsedMs : 0;
+    const { requests } = this;
+    const isQueueLate = requests.longestWaitMs >= TIMEOUT_MS;
     let waitedMs = this.#overMs;
     for (const share of this.#all) {
       if (this.#waits.has(share.user, 'client_memory'))
@@ -231,20 +236,18 @@ export class ClientMemory {
       if (share.countedBytes === 0) continue;
       // A socket does not report every write that it completes.
       share.measure();
-      share.heldMs = hasRoom || share.user.holdup === 'member' ? 0 : share.heldMs + elapsedMs;
+      const isInTheWay = (!hasRoom || isQueueLate) && share.user.holdup !== 'member';
+      share.heldMs = isInTheWay ? share.heldMs + elapsedMs : 0;
     }
     if (this.#isInputFull && this.#limitedBytes <= this.#bufferLimitBytes)
       this.#setInputFull(false);
-    this.requests.tick(elapsedMs, hasRoom);
-    // While commands run, memory is freed without a close, except by clients that hold theirs for the whole timeout.
-    const isDue = this.isOver && waitedMs >= TIMEOUT_MS;
-    this.#closeLargest(
-      this.#bufferLimitBytes / 2,
-      (share) =>
-        (isDue && share !== this.requests.current) ||
-        share.heldMs >= TIMEOUT_MS ||
-        share.user.holdup === 'anonymous',
-    );
+    requests.tick(elapsedMs, hasRoom, isQueueLate);
+    this.#closeLargest(this.#bufferLimitBytes / 2, (share) => {
+      if (share.user.holdup === 'anonymous' || share.heldMs >= TIMEOUT_MS) return true;
+      if (share === requests.current) return false;
+      // While commands run, only the clients that keep their memory are closed.
+      return (this.isOver && waitedMs >= TIMEOUT_MS) || (isQueueLate && share.heldMs >= TURN_MS);
+    });
   }
 
   /** Lets waiting connections continue for as long as memory is available. */
@@ -252,6 +255,11 @@ export class ClientMemory {
     if (!this.mayResume) return;
     this.requests.resume();
     this.#evaluate();
+    // More stalled clients may be waiting, and the commands after them must not wait for all their replies.
+    if (this.#hasClosed && !this.isOver) {
+      this.#hasClosed = false;
+      this.#waits.resumeNewest('client_memory');
+    }
     this.#waits.resume('client_memory', () => !this.isOver);
   }
 
@@ -281,12 +289,8 @@ export class ClientMemory {
   }
 
   waitIfOver(share: MemoryShare): boolean {
-    if (!this.isOver) return false;
-    if (share.state === 'open' && !this.#waits.has(share.user, 'client_memory')) {
-      share.waitedMs = 0;
-      this.#waits.add(share.user, 'client_memory');
-    }
-    return true;
+    if (this.isOver && share.state === 'open') this.#waits.add(share.user, 'client_memory');
+    return this.isOver;
   }
 
   close(share: MemoryShare): void {
@@ -361,6 +365,7 @@ export class ClientMemory {
       share.state = 'evicted';
       this.#evictedBytes += share.countedBytes;
       this.evictedCount++;
+      this.#hasClosed = true;
       share.user.evict();
     }
   }

@@ -39,8 +39,9 @@ export class MemoryShare {
   /** For the account only: the counted bytes. */
   countedBytes = 0;
   inputBytes = 0;
-  /** How long the connection has waited for memory, and how long the member has waited for it to free some. */
+  /** How long the connection has waited for memory. It resets this when it runs a command. */
   waitedMs = 0;
+  /** How long other connections have waited for this one to free memory. */
   heldMs = 0;
   state: 'open' | 'evicted' | 'closed' = 'open';
   readonly user: MemoryUser;

@@ -2,13 +2,15 @@
  * Receives large requests one at a time while client memory is tight. If all clients sent theirs together, the parts
  * would fill the memory and none could finish. The sockets of the queued clients are paused, and small requests pass.
  * A transaction counts as one request.
+ *
+ * The oldest and the newest request alternate, so that a crowd of stalled clients does not delay the requests after it.
  */
 import type { MemoryShare } from './memory-share.ts';
 
 /** An unfinished request up to this size never waits. */
 export const SMALL_REQUEST_BYTES = 8 * 1024;
 /** A slow client passes its turn on after this time, if the memory allows another unfinished request or it sends nothing. */
-const TURN_MS = 250;
+export const TURN_MS = 250;
 /** Each resumed socket delivers a whole read before it can be paused again. */
 const RESUMED_AT_ONCE = 16;
 
@@ -21,7 +23,10 @@ export class RequestQueue {
   /** The connection that has the turn. */
   current: MemoryShare | null = null;
   readonly #memory: RequestMemory;
-  readonly #queued = new Set<MemoryShare>();
+  /** The waiting connections, with the value of {@link #nowMs} at their arrival. */
+  readonly #queued = new Map<MemoryShare, number>();
+  #nowMs = 0;
+  #takesNewest = false;
   #turnMs = 0;
   #silentMs = 0;
 
@@ -31,6 +36,10 @@ export class RequestQueue {
 
   get waitingCount(): number {
     return this.#queued.size;
+  }
+
+  get longestWaitMs(): number {
+    return this.#nowMs - (this.#queued.values().next().value ?? this.#nowMs);
   }
 
   get mayResume(): boolean {
@@ -48,7 +57,7 @@ export class RequestQueue {
     if (this.#queued.size === 0) this.current ??= share;
     const hasTurn = share === this.current;
     if (hasTurn) this.#silentMs = 0;
-    else this.#queued.add(share);
+    else if (!this.#queued.has(share)) this.#queued.set(share, this.#nowMs);
     // The account may have paused the socket before this input arrived, and leaves it to this queue from now on.
     share.user.input?.setAwaitsMemory(!hasTurn);
     return !hasTurn || this.#memory.affordsRequest(bytes);
@@ -66,20 +75,25 @@ export class RequestQueue {
   }
 
   resume(): void {
-    let left = RESUMED_AT_ONCE;
-    for (const share of this.#queued) {
-      if (!this.mayResume || left-- === 0) return;
+    for (let left = RESUMED_AT_ONCE; left > 0 && this.mayResume; left--) {
+      const [share] = this.#takesNewest ? [...this.#queued.keys()].slice(-1) : this.#queued.keys();
+      this.#takesNewest = !this.#takesNewest;
       this.finish(share);
       if (this.#memory.isTight) this.current = share;
     }
   }
 
-  /** Call it often while a connection waits. */
-  tick(elapsedMs: number, fitsAnother: boolean): void {
+  /**
+   * Call it often while a connection waits.
+   * @param isLate a request has waited too long, so a client keeps its turn only while it sends without a break.
+   */
+  tick(elapsedMs: number, fitsAnother: boolean, isLate: boolean): void {
     const { current } = this;
+    this.#nowMs += elapsedMs;
     if (current === null || this.#queued.size === 0) return;
+    const hasPaused = isLate && fitsAnother && this.#silentMs > 0;
     this.#turnMs += elapsedMs;
     if (current.user.holdup !== 'member') this.#silentMs += elapsedMs;
-    if ((fitsAnother ? this.#turnMs : this.#silentMs) >= TURN_MS) this.finish(current);
+    if (hasPaused || (fitsAnother ? this.#turnMs : this.#silentMs) >= TURN_MS) this.finish(current);
   }
 }

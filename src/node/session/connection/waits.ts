@@ -88,6 +88,14 @@ export class Waits {
     }
   }
 
+  /** Resumes the connection that began to wait last. */
+  resumeNewest(reason: WaitReason): void {
+    const waiter = [...this.#queueOf(reason)].at(-1);
+    if (waiter === undefined) return;
+    this.delete(waiter);
+    waiter.resume();
+  }
+
   #queueOf(reason: WaitReason): Set<Waiter> {
     const queue = this.#queues.get(reason);
     invariant(queue !== undefined, 'each reason has a queue');
