@@ -222,7 +222,7 @@ test('a key that the archive needs is reported until it is in the key file again
   for (const replacement of ['other-key', 'new-key']) {
     const line = `${replacement} ${'4'.repeat(64)}\n`;
     replaceFile(access.encryptionKeyFile, line);
-    await statusWhen(({ missingKeys }) => missingKeys?.includes('new-key'));
+    await statusWhen(({ missingKeys }) => missingKeys?.includes('new-key') === true);
     replaceFile(access.encryptionKeyFile, `${NEW_KEY}${OLD_KEY}renamed-${line}`);
     await statusWhen(({ missingKeys }) => missingKeys?.length === 0);
     await caughtUp();
