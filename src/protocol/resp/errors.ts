@@ -394,8 +394,10 @@ export const ERRORS = {
   noPasswordSet:
     'ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?',
   /** Redis has no such limit. */
-  tooManySubscriptions:
+  tooManySubscriptions: withCause(
+    'subscriptions',
     'ERR too many subscriptions on this node: max-subscription-bytes is reached',
+  ),
   onlySubscribing: (name: string): string =>
     `ERR Can't execute '${name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`,
   noPermission: (why: string): string => `NOPERM ${why}`,

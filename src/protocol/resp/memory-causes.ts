@@ -23,6 +23,7 @@ export const MEMORY_CAUSES = [
   'request_memory',
   'reply_size',
   'watched_keys',
+  'subscriptions',
   'search_results',
   'search_index',
 ] as const;
