@@ -64,8 +64,12 @@ test('a blocked connection is paused only if it sends a lot of data, and is remo
   client.send('echo', 'x'.repeat(1000));
   expect(client.connection.paused).toBe(false);
   const large = host.limits.queryBufferBytes / 2;
+  host.serving.budget = { ...host.serving.budget, clientBytes: 2 * large };
+  host.serving.clientMemory.refresh();
   client.send('echo', 'x'.repeat(large));
   expect(client.connection.paused).toBe(true);
+  host.serving.budget = { ...host.serving.budget, clientBytes: Infinity };
+  host.serving.clientMemory.refresh();
   host.wake(1);
   host.turn();
   expect(client.connection.paused).toBe(false);
