@@ -14,7 +14,7 @@
  */
 import { MIN_SOCKET_BYTES } from '#protocol/config/budget.ts';
 import { type Holdup, MemoryShare, type MemoryUser, UNCOUNTED_BYTES } from './memory-share.ts';
-import { RequestQueue, TURN_MS } from './request-queue.ts';
+import { RequestQueue, SMALL_REQUEST_BYTES } from './request-queue.ts';
 import type { Waits } from './waits.ts';
 
 const MIB = 1024 * 1024;
@@ -228,7 +228,6 @@ export class ClientMemory {
     const hasRoom = this.mayGrowBy(0);
     this.#overMs = this.isOver ? this.#overMs + elapsedMs : 0;
     const { requests } = this;
-    const isQueueLate = requests.longestWaitMs >= TIMEOUT_MS;
     let waitedMs = this.#overMs;
     for (const share of this.#all) {
       if (this.#waits.has(share.user, 'client_memory'))
@@ -236,17 +235,15 @@ export class ClientMemory {
       if (share.countedBytes === 0) continue;
       // A socket does not report every write that it completes.
       share.measure();
-      const isInTheWay = (!hasRoom || isQueueLate) && share.user.holdup !== 'member';
-      share.heldMs = isInTheWay ? share.heldMs + elapsedMs : 0;
+      share.heldMs = hasRoom || share.user.holdup === 'member' ? 0 : share.heldMs + elapsedMs;
     }
     if (this.#isInputFull && this.#limitedBytes <= this.#bufferLimitBytes)
       this.#setInputFull(false);
-    requests.tick(elapsedMs, hasRoom, isQueueLate);
+    requests.tick(elapsedMs, hasRoom);
     this.#closeLargest(this.#bufferLimitBytes / 2, (share) => {
       if (share.user.holdup === 'anonymous' || share.heldMs >= TIMEOUT_MS) return true;
-      if (share === requests.current) return false;
-      // While commands run, only the clients that keep their memory are closed.
-      return (this.isOver && waitedMs >= TIMEOUT_MS) || (isQueueLate && share.heldMs >= TURN_MS);
+      // While commands run, only the clients that keep their memory without progress are closed.
+      return this.isOver && waitedMs >= TIMEOUT_MS && share !== requests.current;
     });
   }
 
@@ -267,7 +264,8 @@ export class ClientMemory {
 
   count(share: MemoryShare, bytes: number, inputBytes: number): void {
     if (bytes > share.countedBytes) this.#grownBytes += bytes - share.countedBytes;
-    else if (bytes < share.countedBytes) share.heldMs = 0;
+    const hasSent = inputBytes - share.inputBytes >= SMALL_REQUEST_BYTES;
+    if (hasSent || bytes < share.countedBytes) share.heldMs = 0;
     if (bytes === 0) this.#counted.delete(share);
     else if (share.countedBytes === 0) this.#counted.add(share);
     this.#bufferBytes += bytes - share.countedBytes;

@@ -40,30 +40,47 @@ test.each([5, 40, 300])(
 
 test.each([
   ['after them', 100, 1000],
-  ['among them', 50, 15_000],
-])('100 clients that stop within a large request delay one %s only briefly', (_, at, withinMs) => {
-  const host = smallHost();
-  host.serving.budget = { ...host.serving.budget, clientBytes: 16 * MIB };
-  host.serving.clientMemory.refresh();
-  const set = request('SET', 'k', new Uint8Array(500 * KIB));
-  const senders = Array.from({ length: 101 }, (__, index) => ({
-    client: host.connect(),
-    rest: index === at ? set : set.subarray(0, 400 * KIB),
-  }));
-  const reader = slowReader(host, 4 * MIB);
-  for (const sender of senders) {
-    sender.client.raw(sender.rest.subarray(0, 16 * KIB));
-    sender.rest = sender.rest.subarray(16 * KIB);
-  }
-  pass(host, withinMs, () => {
-    if (reader.connection.state === 'destroyed') reader.session.closed();
+  ['among them', 50, 27_000],
+])(
+  '100 clients that stop within a large request delay one %s by at most a turn each',
+  (_, at, withinMs) => {
+    const host = smallHost();
+    host.serving.budget = { ...host.serving.budget, clientBytes: 16 * MIB };
+    host.serving.clientMemory.refresh();
+    const set = request('SET', 'k', new Uint8Array(500 * KIB));
+    const senders = Array.from({ length: 101 }, (__, index) => ({
+      client: host.connect(),
+      rest: index === at ? set : set.subarray(0, 400 * KIB),
+    }));
+    const reader = slowReader(host, 4 * MIB);
     for (const sender of senders) {
-      const { connection, session } = sender.client;
-      if (connection.state === 'destroyed') session.closed();
-      if (connection.paused || sender.rest.length === 0) continue;
-      sender.client.raw(sender.rest);
-      sender.rest = new Uint8Array(0);
+      sender.client.raw(sender.rest.subarray(0, 16 * KIB));
+      sender.rest = sender.rest.subarray(16 * KIB);
     }
-  });
-  expect(senders[at].client.connection.take()).toBe('+OK\r\n');
+    pass(host, withinMs, () => {
+      if (reader.connection.state === 'destroyed') reader.session.closed();
+      for (const sender of senders) {
+        const { connection, session } = sender.client;
+        if (connection.state === 'destroyed') session.closed();
+        if (connection.paused || sender.rest.length === 0) continue;
+        sender.client.raw(sender.rest);
+        sender.rest = new Uint8Array(0);
+      }
+    });
+    expect(senders[at].client.connection.take()).toBe('+OK\r\n');
+  },
+);
+
+test('a client that keeps sending keeps its turn beyond the timeout', () => {
+  const host = smallHost();
+  host.limits = { ...host.limits, queryBufferBytes: 20 * MIB };
+  const [slow, other] = [host.connect(), host.connect()];
+  slow.send('MULTI');
+  slow.send('SET', 'k', new Uint8Array(750 * KIB));
+  other.raw(request('SET', 'k', new Uint8Array(20 * KIB)).subarray(0, -1));
+  for (let sent = 0; sent < 25; sent++) {
+    pass(host, 200);
+    slow.send('SET', 'k', new Uint8Array(sent % 5 === 0 ? 200 * KIB : 10));
+  }
+  expect([slow.connection.state, other.connection.paused]).toEqual(['open', true]);
 });

@@ -10,7 +10,7 @@ import type { MemoryShare } from './memory-share.ts';
 /** An unfinished request up to this size never waits. */
 export const SMALL_REQUEST_BYTES = 8 * 1024;
 /** A slow client passes its turn on after this time, if the memory allows another unfinished request or it sends nothing. */
-export const TURN_MS = 250;
+const TURN_MS = 250;
 /** Each resumed socket delivers a whole read before it can be paused again. */
 const RESUMED_AT_ONCE = 16;
 
@@ -23,9 +23,7 @@ export class RequestQueue {
   /** The connection that has the turn. */
   current: MemoryShare | null = null;
   readonly #memory: RequestMemory;
-  /** The waiting connections, with the value of {@link #nowMs} at their arrival. */
-  readonly #queued = new Map<MemoryShare, number>();
-  #nowMs = 0;
+  readonly #queued = new Set<MemoryShare>();
   #takesNewest = false;
   #turnMs = 0;
   #silentMs = 0;
@@ -36,10 +34,6 @@ export class RequestQueue {
 
   get waitingCount(): number {
     return this.#queued.size;
-  }
-
-  get longestWaitMs(): number {
-    return this.#nowMs - (this.#queued.values().next().value ?? this.#nowMs);
   }
 
   get mayResume(): boolean {
@@ -57,7 +51,7 @@ export class RequestQueue {
     if (this.#queued.size === 0) this.current ??= share;
     const hasTurn = share === this.current;
     if (hasTurn) this.#silentMs = 0;
-    else if (!this.#queued.has(share)) this.#queued.set(share, this.#nowMs);
+    else this.#queued.add(share);
     // The account may have paused the socket before this input arrived, and leaves it to this queue from now on.
     share.user.input?.setAwaitsMemory(!hasTurn);
     return !hasTurn || this.#memory.affordsRequest(bytes);
@@ -76,24 +70,19 @@ export class RequestQueue {
 
   resume(): void {
     for (let left = RESUMED_AT_ONCE; left > 0 && this.mayResume; left--) {
-      const [share] = this.#takesNewest ? [...this.#queued.keys()].slice(-1) : this.#queued.keys();
+      const [share] = this.#takesNewest ? [...this.#queued].slice(-1) : this.#queued;
       this.#takesNewest = !this.#takesNewest;
       this.finish(share);
       if (this.#memory.isTight) this.current = share;
     }
   }
 
-  /**
-   * Call it often while a connection waits.
-   * @param isLate a request has waited too long, so a client keeps its turn only while it sends without a break.
-   */
-  tick(elapsedMs: number, fitsAnother: boolean, isLate: boolean): void {
+  /** Call it often while a connection waits. */
+  tick(elapsedMs: number, fitsAnother: boolean): void {
     const { current } = this;
-    this.#nowMs += elapsedMs;
     if (current === null || this.#queued.size === 0) return;
-    const hasPaused = isLate && fitsAnother && this.#silentMs > 0;
     this.#turnMs += elapsedMs;
     if (current.user.holdup !== 'member') this.#silentMs += elapsedMs;
-    if (hasPaused || (fitsAnother ? this.#turnMs : this.#silentMs) >= TURN_MS) this.finish(current);
+    if ((fitsAnother ? this.#turnMs : this.#silentMs) >= TURN_MS) this.finish(current);
   }
 }
