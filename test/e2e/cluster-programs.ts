@@ -18,7 +18,7 @@ interface Round {
 
 /** The program's last line, without its lists of violations. */
 interface WorkloadResult {
-  /** The number of publisher and subscriber pairs whose connections never broke. They must miss no message. */
+  /** The number of pairs of an unbroken publisher and one connection of a subscriber, which must miss no message. */
   readonly news: { readonly whole: number };
   readonly stream: { readonly takenOver: number };
   readonly cache: {

@@ -139,8 +139,11 @@ class News:
         publishers, subscribers = cluster.get_primaries(), cluster.get_nodes()
         self.sent = defaultdict(list)
         self.delivered = defaultdict(list)
-        # Publishers and subscribers whose connection broke, and which may therefore have missed messages.
+        # Publishers whose connection broke, and whose messages may therefore be lost.
         self.broken = set()
+        # The messages of each publisher on each connection of a subscriber, by the number of its earlier breaks.
+        self.breaks = defaultdict(int)
+        self.runs = defaultdict(list)
         self.pairs = [(publisher.name, subscriber.name) for publisher in publishers for subscriber in subscribers]
         self.producers = [lambda node=node: self.publish(node) for node in publishers]
         self.consumers = [lambda node=node, news=self.subscribe(node): self.receive_messages(node, news) for node in subscribers]
@@ -151,7 +154,7 @@ class News:
         client = connect(node, single_connection_client=True)
         for n in until_the_end():
             if tried(lambda: client.publish(self.CHANNEL, f"{node.name} {n}")) is None:
-                self.broken.add(("publisher", node.name))
+                self.broken.add(node.name)
             else:
                 self.sent[node.name].append(n)
 
@@ -168,21 +171,24 @@ class News:
                 message = news.get_message(timeout=1)
             except FAILURES:
                 # The library resubscribes as soon as it reconnects.
-                self.broken.add(("subscriber", node.name))
+                self.breaks[node.name] += 1
                 time.sleep(PACE)
                 continue
             if message is not None and message["type"] == "message":
                 publisher, n = message["data"].split(" ")
                 self.delivered[publisher, node.name].append(int(n))
+                self.runs[publisher, node.name, self.breaks[node.name]].append(int(n))
                 rounds.got_on((publisher, node.name))
 
     def outcome(self):
-        whole = [
-            (publisher, subscriber)
-            for publisher, subscriber in self.pairs
-            if not self.broken & {("publisher", publisher), ("subscriber", subscriber)}
-        ]
-        missed = [(*pair, sorted({*self.sent[pair[0]]} - {*self.delivered[pair]})) for pair in whole]
+        whole = {key: run for key, run in self.runs.items() if key[0] not in self.broken}
+        missed = []
+        for (publisher, subscriber, breaks), run in whole.items():
+            # A connection gets every message from its first one until it breaks.
+            first = min(run) if breaks > 0 else 0
+            last = max(run) if breaks < self.breaks[subscriber] else float("inf")
+            due = {n for n in self.sent[publisher] if first <= n <= last}
+            missed.append((publisher, subscriber, sorted(due - {*run})))
         return {
             "sent": sum(map(len, self.sent.values())),
             "whole": len(whole),
