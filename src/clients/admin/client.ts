@@ -117,7 +117,8 @@ export class NodeClient {
     }
     const status = reply as unknown as MemberStatus;
     const { member, version, formed, damage } = status;
-    if (compareVersions(version, BASELINE_VERSION) < 0) {
+    // A build of the baseline with a suffix, such as 0.3.0-custom, has the same API.
+    if (compareVersions(version.replace(/-.*/, ''), BASELINE_VERSION) < 0) {
       const message = `${member} runs version ${version}; upgrade to ${BASELINE_VERSION} first`;
       throw new NodeClientError('MemberTooOld', message, {
         details: { hasData: formed && !damage },
